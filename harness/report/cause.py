@@ -25,7 +25,7 @@ CONTINUATIONS: dict[Continuation, str] = {
     "good": "no more faults",
     "silence": "no more messages",
 }
-"""The label of each continuation."""
+"""The label for each way in which a rerun can continue after it has diverged from the run."""
 CONDITIONS: dict[Continuation, str] = {
     "same": "if faults and requests continue with new timing",
     "good": "even without further faults",

@@ -33,7 +33,10 @@ class Decision(NamedTuple):
     before: float
     after: float
     until: int
-    """When `after` was measured: later than `time` where the search had no time to narrow it down."""
+    """When `after` was measured.
+
+    It is later than `time` if the search had no time to narrow the moment down.
+    """
     handler: str = ""
     """The function that took the step, with its file and line; empty if it is not Python."""
 

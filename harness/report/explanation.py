@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
 
 MAX_PARAGRAPH_STEPS = 4
-"""Of a longer explanation, the paragraph keeps the last two sentences."""
+"""An explanation of more sentences than this is cut to its last two in the paragraph."""
 MAX_KEYS, MAX_CALLS_PER_KEY = 5, 12
 LINEARIZATION_DEFINITION = (
     "A linearization is an order of the operations that respects real time and explains every result."

@@ -1,8 +1,8 @@
 """Renders the progress line and the verdict of `splitbrain explore` in simulation.
 
-That shape is the verdict with its reason, the evidence, what limits the verdict, and the commands to run
-next. Each is a list of lines, and `joined` puts a blank line between them. There are two kinds of search in
-simulation:
+As in `verdict.py`, the output has four parts: the verdict with its reason, the evidence, what limits the
+verdict, and the commands to run next. Each is a list of lines, and `joined` puts a blank line between them.
+There are two kinds of search in simulation:
 
     render_campaign   random runs, one for each seed
     render_crashes    one scenario, with a crash at each of its points in turn

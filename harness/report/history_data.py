@@ -31,11 +31,14 @@ if TYPE_CHECKING:
     from ..analysis.file_context import HistoryFile
 
 MAX_OPERATIONS = 1_000_000
-"""Of a longer history, a page holds the operations around the first violation."""
+"""The most operations in a page. Of a longer history, it has those around the first violation."""
 MAX_FAULTS = 2_000
 MAX_LABEL_CHARS = 40
 MAX_SEARCHED_CHARS, ALL_LABELS_CHARS = 400, 4_000_000
-"""The search reads the labels, so they are longer than a bar shows, while all together stay this small."""
+"""The limits on the length of one operation's label, and of all labels together.
+
+Labels are longer than a bar can show, because the page's search reads them.
+"""
 MAX_UNREAD_CHARS = 200
 MICROSECOND = 1000
 MAX_LAG_SHARE = 0.05

@@ -86,7 +86,7 @@ class _Diagrams(NamedTuple):
     diagram: str = ""
     close_up: str = ""
     no_diagram: str = ""
-    """The reason why a run that should have them has none."""
+    """A sentence on why the diagrams of a simulated run are missing, or ""."""
 
 
 def write_report(directory: RunDirectory) -> tuple[Path, dict[str, Any]]:

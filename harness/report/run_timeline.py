@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.system import Leader
 
 MAX_NOTES = 100_000
-"""The limit for a page. A run can have a hundred notes for each operation."""
+"""The most notes in a page. A run can have a hundred notes for each operation."""
 MAX_NOTE_CHARS = 160
 
 

@@ -83,8 +83,6 @@ def write_failure(case: RunSpec, path: Path) -> tuple[Replay, str]:
     The story, the diagram and a run directory are written beside the file. That directory has copies of all
     of these, and of the code.
 
-    Beside it go the story, the diagram, and a run directory with all of these and a copy of the code.
-
     Raises:
         UsageError: they can't be written.
     """

@@ -53,14 +53,14 @@ EVIDENCE = {
     "dependencies": "the dependencies between transactions",
     "operations": "the clients' operations",
 }
-"""The methods that are named after what they look at. The others are algorithms."""
+"""What a check is judged from, for each method that is named after its input. The others are algorithms."""
 MAX_LINES = 30
 """The witness is shortened so that a verdict fits into this many lines."""
 MAX_OTHER_KINDS = 2
 MAX_REMARKS = 3
 MAX_LISTED_VIOLATIONS = 20
 LOW_SENSITIVITY_SHARE = 0.5
-"""A smaller share of caught bugs limits a valid verdict."""
+"""A valid verdict gets a caveat if it would have caught less than this share of the simulated bugs."""
 
 
 def render_verdict(

@@ -61,7 +61,7 @@ class SummarisedFinding(Document, frozen=True, kw_only=True):
     in_campaign: InCampaign
     nights: tuple[NightOfFinding, ...] = ()
     stored_change: str = field(default="", name="change")
-    """Read it through `change`."""
+    """The finding's status as it is stored, or "" for an earlier release. Use the property `change`."""
     replayed: str = ""
     """What the replay of the finding showed in this campaign, as a sentence."""
     brief: str = ""
@@ -111,9 +111,9 @@ class CountedTest(DescribedTest, frozen=True, kw_only=True):
     unknown: int = 0
     failed: int = 0
     extent: Extent | None = None
-    """How far its simulated search looked."""
+    """What the test's simulated search has covered."""
     too_few: str | None = None
-    """Words on how few its simulated runs were, if they were too few to mean much."""
+    """A phrase on how few simulated runs the test had, if they were too few to mean much."""
     alarm: str = ""
     not_tested: NotTested = NotTested()
 

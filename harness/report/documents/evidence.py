@@ -165,7 +165,7 @@ class Evidence(Document, frozen=True, kw_only=True):
     refused: tuple[str, ...] | None = None
     """The functions that were not served; none are listed if that holds for all."""
     last_success: int = 0
-    """Of an outage of the whole system: when any node last served."""
+    """When any node last served, if the whole system had an outage."""
     # Of a stall: the operations in `waiting` were not served from `began` to `ended`, for at least `bound`.
     # Other outages may have an `ended` too.
     waiting: object = UNSET
@@ -189,7 +189,7 @@ class StoredViolation(Document, frozen=True, kw_only=True, dict=True):
     kind: str = ""
     summary: str = ""
     title: str = ""
-    """Only the violations of a search have one."""
+    """The violation's title. Only the violations in the verdict of a search have one."""
     fields: dict[str, object] | None = field(default=None, name="evidence")
 
     @cached_property

@@ -198,7 +198,7 @@ class Shrunk(PlannedFaults, frozen=True, kw_only=True):
     failed: int = 0
     of: int = 0
     original: tuple[int, int] = (0, 0)
-    """In how many of how many runs the original plan failed."""
+    """How many runs of the original plan failed, and how many were made."""
     complete: bool = False
     """Whether every smaller plan was tried."""
     reduced: bool = False
@@ -208,11 +208,11 @@ class Shrunk(PlannedFaults, frozen=True, kw_only=True):
     needs: tuple[str, ...] | None = None
     """The faults without which the violation did not occur, if that was shown."""
     on_ext4: tuple[int, int] | None = None
-    """In how many of how many runs it also failed on a milder disk, which behaves like ext4."""
+    """How many runs failed on a milder disk that behaves like ext4, and how many were made."""
     harmful_files: tuple[str, ...] | None = None
     """Patterns of the files whose lost data causes it. Empty if no loss is needed, None if not known."""
     folders: dict[str, TellingFolder] = {}
-    """By node."""
+    """The saved data folders that reproduce the failure, by node."""
     files: tuple[str, ...] = ()
     """The path of the shrunk plan, and then that of a failing run if it `repeated`."""
 

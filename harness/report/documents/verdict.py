@@ -68,7 +68,7 @@ class StoredFault(Document, frozen=True, kw_only=True):
     ended: float | None = None
     took_effect: bool = True
     is_step: bool = False
-    """Whether it is a step of a nemesis, of which it is not known what it began or ended."""
+    """Whether this is a single nemesis operation, of which it is not known what it began or ended."""
 
 
 class LateMessage(Document, frozen=True, kw_only=True):
@@ -101,13 +101,13 @@ class Context(Document, frozen=True, kw_only=True):
     """Where and when the evidence was observed (`judging/context.py`, `analysis/file_context.py`)."""
 
     faults: tuple[StoredFault, ...] | None = None
-    """None if they are not known."""
+    """The faults of the run or history, or None if they are not known."""
     operations: tuple[ShownOperation, ...] = ()
     notes: tuple[CitedNote, ...] = ()
     mishaps: StoredMishaps | None = None
     strike: Strike = Strike()
     trial: dict[str, object] | None = None
-    """The few operations with a fault at one of their messages, if the run was such a trial."""
+    """The plan and the record of the trial that had a fault, if the run is from a sweep."""
     size: str = ""
     remarks: tuple[str, ...] = ()
     has_order: bool = True

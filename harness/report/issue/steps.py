@@ -66,7 +66,8 @@ def _forms(method: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
 def fault_steps(records: Sequence[FaultRecord], context: Context | Json, *, until: float | None) -> list[str]:
     """Return instructions for injecting a run's faults by hand, one sentence for each fault.
 
-    The repetitions of one fault share a sentence. Faults that began after the second `until` are left out.
+    The repetitions of one fault share a sentence. Faults that began after the second `until` are left out,
+    except the kill or power cut that `context.strike` names.
     """
     context = typed(Context, context)
     fault_contexts = {fault.id: fault for fault in context.faults or ()}

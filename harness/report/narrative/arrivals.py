@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from .events import Message, RunEvents
 
 MAX_MARKS = 2
-"""A line for several messages shows only so many of their marks."""
+"""The most labels, such as "duplicate", that a line about several messages shows."""
 EPOCHS = ("term", "ballot", "epoch", "view", "round")
 """Fields that protocols count up, so that a lower value belongs to the past."""
 
@@ -39,7 +39,7 @@ class Arrival(NamedTuple):
     late: bool
     mark: str
     is_acted_on: bool
-    """Whether it has a mark, and the receiver wrote a record or a note in answer."""
+    """Whether the receiver wrote a record or a note for the message, although it was stale or a copy."""
 
 
 def arrival_sentences(events: RunEvents) -> list[Sentence]:

@@ -29,7 +29,7 @@ messages, other operations.
 """
 MILLISECOND = 1_000_000
 ROUTINE_MIN_SENDS = 12
-"""A family that a node sends more often than this in a run is routine."""
+"""A node's similar messages count as routine, like heartbeats, if it sends them more often than this."""
 
 
 class Sentence(NamedTuple):

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 MAX_VALUE_CHARS = 30
 MAX_TOLD_ATTEMPTS = 3
-"""An operation that no node answered after more attempts is told by their number alone."""
+"""If an unanswered operation had more attempts than this, a story gives only their number."""
 LAST_ORDER = 1e18
 READS = ("read", "get")
 HIDDEN_FIELDS = ("type", "in_reply_to", "msg_id")

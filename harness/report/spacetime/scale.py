@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 LINEAR_BELOW_NS = 300_000
 MIN_STEP_PIXELS, PIXELS_PER_DOUBLING, MAX_STEP_PIXELS = 4.0, 5.0, 22.0
 MIN_BREAK_NS = 100_000_000
-"""A period without anything drawn that is at least this long is marked as broken."""
+"""The time axis marks a period as compressed if it is at least this long and has no drawn event."""
 MIN_HEIGHT_PIXELS, MAX_STRETCH = 500.0, 3.0
 """A diagram of fewer pixels is stretched, by this factor at most."""
 MAX_HEIGHT_PIXELS = 9_000.0

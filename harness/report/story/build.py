@@ -64,7 +64,7 @@ LEAD_SECONDS, LEAD_SECONDS_WITHOUT_OPERATIONS = 0.5, 3.0
 OUTAGE_SECONDS = 3.0
 """How much of an outage is told. A server may say only after a while why it doesn't serve."""
 NAMES_A_VALUE = 2
-"""The closeness of a line with the key and a value of the witness."""
+"""The relevance of a log line that has the witness's key and one of its values (see `_closeness`)."""
 _TOKEN = re.compile(r"\w+")
 _TIME = attrgetter("time")
 
@@ -129,7 +129,7 @@ def _story_of_run(run: Path, violation: StoredViolation, context: Context) -> Fa
 
 
 def _leaders_of(record: RunRecord) -> Mapping[str, Leader]:
-    """Return the patterns of the notes by which a run's nodes say that they lead, by the name of the role.
+    """Return the patterns of the notes by which a run's nodes say that they lead, by elected position.
 
     All adapters of servers use the same patterns.
     """

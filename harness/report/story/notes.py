@@ -44,7 +44,7 @@ MAX_ROWS, MAX_OF_KIND, MAX_RELATED_OF_KIND = 14, 3, 6
 MAX_NOTES_OF_NAME, MAX_NOTES_OF_NODE = 20, 100_000
 MAX_NOTE_CHARACTERS = 110
 UNTOLD_FIELDS = ("pid", "digest", "digests", "previous")
-"""Fields that are neither shown nor taken for names."""
+"""The fields of notes that are neither shown, nor used as identifiers that link notes."""
 FOLLOWS = "no longer says that it leads"
 
 

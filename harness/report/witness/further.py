@@ -55,13 +55,13 @@ if TYPE_CHECKING:
     from ..documents.verdict import StoredVerdict
 
 SECONDS, SECONDS_IF_ASKED = 3.0, 15.0
-"""The time for one such computation: by default, and if the user has asked for it."""
+"""The time limit for one further analysis of a history: by default, and if the user has asked for it."""
 STEPS_SHOWN, OPTIONAL_SHOWN = 8, 3
 MAX_ROUNDS = 50
 """How often `anomalies_of` checks the history again, at most."""
 MAX_LOST_ROWS = 200
 PAUSE = 10**9
-"""Nanoseconds between two lost elements from which they get rows of their own."""
+"""Lost elements get separate rows if their adds are more than this many nanoseconds apart."""
 NODE = re.compile(rb'(?:"node":|:node)\s*"([^"\\]{1,80})"')
 """The field `node` in a line of JSON or EDN."""
 

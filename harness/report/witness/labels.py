@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 OBSERVERS = ("read", "get", "list", "cas", "txn")
 READS, ADDS = ("read", "final-read"), ("add", "broadcast")
 SET_OPERATIONS = ("add", "remove", "contains")
-"""These answer [value, whether it changed or was there]."""
+"""The operations on a set whose result is a pair: the value, and whether it changed or was there."""
 REMOVALS = ("dequeue", "pop", "poll", "peek")
 """Operations whose null says that they found nothing."""
 MAX_WHOLE_LIST_ITEMS = 6

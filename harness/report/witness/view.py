@@ -38,7 +38,7 @@ DEPENDENCIES = ("ww", "wr", "rw")
 """The edges between transactions: write-write, write-read and read-write."""
 MAX_DETAIL_CHARS = 2_000
 FAULT_LAG_SECONDS = 0.1
-"""The last answer of a system may come this long before the fault that stops it."""
+"""A fault that begins up to this long after a system's last answer may be what stopped the system."""
 QUOTED_FIELDS = re.compile(r"errors|log|log of .*")
 """The only fields of our own evidence that are shown as they are: they quote what clients and nodes said."""
 TOLD_FIELDS = ("explanation", "signature", "cited_operations", "key", "time")
@@ -72,7 +72,7 @@ class WitnessEvent(NamedTuple):
     """Why a checker cites it."""
     fields: str = ""
     line: int | None = None
-    """The number of a note; of an operation, its line if messages name it by that."""
+    """The line number of a note, or of an operation if messages refer to it by its line."""
     steps: Sequence[TransactionStep] = ()
     client: str | None = None
     decimals: int = 3
@@ -80,7 +80,7 @@ class WitnessEvent(NamedTuple):
     failed: bool = False
     """It certainly did not take effect."""
     is_suspect: bool = False
-    """The violation's own words name it as the cause, as they do half a transfer."""
+    """Whether the violation's description names this event as the cause, such as a half-applied transfer."""
     is_missed: bool = False
     """It made the append that the wrong answer lacks."""
 
@@ -139,9 +139,12 @@ class WitnessView(NamedTuple):
     by_position: bool = True
     """Whether positions are shown. They mean nothing in a table, unless a sentence refers to them."""
     is_open: bool = False
-    """Whether it cites only the start of what never ended, so that any later fault may be the cause."""
+    """Whether the evidence is only the start of something that never ended, such as a lost job.
+
+    Any later fault may then be the cause.
+    """
     quoted: Sequence[str] = ()
-    """The operations as their file has them, if its reading was guessed or the lines say more."""
+    """The operations' lines in their file, if the meaning of their fields was guessed or they say more."""
     has_order: bool = True
     """Whether the positions of different clients' operations say which came first."""
 
