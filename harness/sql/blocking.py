@@ -29,13 +29,16 @@ if TYPE_CHECKING:
 
 PATIENCE_FACTOR = 4
 MIN_PATIENCE_SECONDS, CAREFUL_PATIENCE_SECONDS = 0.01, 0.15
-"""The least time that an answer gets: in later trials, and in known shapes and witnesses."""
+"""The least time that a statement gets to answer before it counts as blocked.
+
+The second applies to the standard trials of anomalies and to witnesses, and the first to all other trials.
+"""
 MIN_PAUSE_SECONDS = 0.003
-"""The server is not asked sooner, or more often."""
+"""The least wait before the server is asked whether a statement is blocked, and between two such queries."""
 SLOW_SECONDS = 3.0
-"""How much longer than its patience a statement is awaited, while the server says that it is not blocked."""
+"""The extra seconds that an overdue statement is awaited, while the server says that it is not blocked."""
 RECENT_STATEMENTS = 9
-"""Those that refill the table for three trials."""
+"""How many recent statements the latency is estimated from: those that refill the table for three trials."""
 
 
 class Blocking:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 ROUNDS = 3
 BLOCK_SECONDS = 0.5
-"""How much longer than its patience the server may take to report a statement that is surely blocked."""
+"""The extra seconds that the server gets to report a statement that is certainly blocked."""
 
 
 def calibrate(database: Database) -> None:

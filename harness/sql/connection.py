@@ -22,7 +22,7 @@ Answer: TypeAlias = "Sequence[Sequence[Any]] | int"
 STALL_SECONDS = 30.0
 """The longest that we wait for one answer."""
 CANCEL_SECONDS = 5.0
-"""How long a statement may take when we leave, before it is cancelled and after that."""
+"""How long to wait for an unfinished statement at the end, before cancelling it and again afterwards."""
 ERROR_CHARACTERS = 300
 _BELOW_THE_MESSAGE = re.compile(r"\n\s*(LINE \d+|DETAIL|HINT|CONTEXT|Is the server)\b.*", re.DOTALL)
 

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .engines import Engine
 
 MIN_LOCK_SECONDS = 2
-"""For an engine that limits lock waits in whole seconds. MySQL finds deadlocks at once."""
+"""The shortest lock timeout, for an engine that takes whole seconds. MySQL finds deadlocks at once."""
 REPLICA_SECONDS = 10.0
 """How long a replica may take to show the rows of a new trial."""
 ROLE_SECONDS = 1.0

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .engines import Engine
 
 STAND_IN = "scratch.db"
-"""Its name, in a folder that has our data name."""
+"""The name of the scratch database file. Its folder is named after the prefix of the run's data."""
 
 
 def is_temporary(engine: Engine, endpoint: Endpoint) -> bool:

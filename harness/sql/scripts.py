@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from .stepper import Line, Script
 
 COLUMN_WIDTH = 32
-"""A statement may reach into the next column, since no line has two."""
+"""The width of a connection's column. A statement may be wider, since each line has only one."""
 
 
 def as_text(script: Script) -> str:

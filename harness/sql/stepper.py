@@ -58,7 +58,10 @@ WRITES = ("update", "delete-where", "insert", "w")
 CONTROL_SECONDS = 0.25
 """The least time for the statements that begin and end a transaction, before they count as blocked."""
 LOCK_WAIT_FACTOR = 8
-"""A wait for a lock lasts this many times the patience, in which its holder can take all its turns."""
+"""The lock timeout, as a multiple of the time after which a statement counts as blocked.
+
+That is long enough for the lock's holder to take all its steps.
+"""
 REPLICA_LAG_SECONDS = 0.25
 """How long a reader on the replica waits for the commits before its first turn, unless the run is careful."""
 

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from .stepper import Recording, Script
 
 VERSION = 1
-"""Of the table in JSON."""
+"""The version of the table's format in JSON."""
 POSSIBLE = tuple(
     name for name in ANOMALIES if name not in ("G-nonadjacent", "session-order", "real-time-order")
 )
@@ -68,15 +68,15 @@ class Column:
     definition: str
     documented: Collection[str]
     is_expected: bool
-    """Whether the verdict is about it."""
+    """Whether the overall verdict depends on this isolation level."""
     required: int
     """How many trials it takes to try each known shape once."""
     shapes_left: set[Schedule]
     """The known shapes that have not run as planned."""
     trials: int = 0
-    """Those that ran as planned, or showed an anomaly."""
+    """How many trials ran as planned, or showed an anomaly."""
     deviation: str = ""
-    """Why the last trial that doesn't count left its plan."""
+    """Why a trial last departed from its planned interleaving, if any did."""
     contended: int = 0
     """The trials in which two transactions committed."""
     has_written: bool = False

@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from .stepper import Recording
 
 DEFINITIONS = ("read-uncommitted", "read-committed", "repeatable-read", "snapshot-isolation", "serializable")
-"""What a level of a database can be compared with."""
+"""The formal isolation levels that a database's own levels can be compared with."""
 ATTEMPTS = 3
 """How often a trial is repeated, before it counts as not showing its anomaly."""
 
