@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 DEFAULT_TIME = 1800.0
 MAX_RUNS_WITHOUT_EVIDENCE = 5
-"""A revision is skipped after so many runs in a row that neither passed nor showed the failure."""
+"""A revision is skipped after this many runs in a row that neither passed nor showed the failure."""
 
 
 @dataclass

@@ -35,17 +35,17 @@ LEARNING_FAILURES = 5
 LEARNING_TIME_SHARE = 0.25
 """Share of the time limit for measuring that rate."""
 NEARBY_RUNS = 8
-"""Runs near the replay, before drawn ones."""
+"""How many variations of the replay are run on a revision, before randomly generated cases."""
 MIN_RUNS_PER_TURN = 50
 """Minimum runs of a revision at a time. Switching to a revision takes about as long."""
 MIN_REPORTED_PROBABILITY = 0.001
 """Commits with a lower probability are not reported."""
 MAX_KNOWN_FAILURES = 6
-"""Maximum number of runs that failed elsewhere and are tried first."""
+"""The most cases that failed on other revisions, and are tried first on a new one."""
 MAX_REFUSED_RUNS = 3
 """Number of runs that could not be carried out, after which a revision counts as broken."""
 MAX_RUNS_WITHOUT_EVIDENCE = 50
-"""So it does after this many runs in a row that neither passed nor showed the failure."""
+"""A revision also counts as broken after this many runs in a row that neither pass nor show the failure."""
 
 
 class Tested(NamedTuple):

@@ -18,11 +18,11 @@ if TYPE_CHECKING:
 COARSE_INTERVALS = 16
 """Number of intervals into which a run is first divided."""
 FUTURES_PER_BATCH = 4
-"""Futures from a step at a time."""
+"""How many reruns are made from one step at a time."""
 MAX_FUTURES_PER_STEP = 4 * FUTURES_PER_BATCH
-"""Maximum futures from one step, which gives the share to within about a fifth."""
+"""The most reruns from one step. That measures the share of failures to within about a fifth."""
 MIN_RISE = 0.1
-"""A smaller rise is noise."""
+"""A smaller rise in the share of failing reruns is taken for noise."""
 
 
 class Share(NamedTuple):

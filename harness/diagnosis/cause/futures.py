@@ -35,11 +35,14 @@ Continuation: TypeAlias = Literal["same", "good", "silence"]
 KINDS: tuple[Continuation, ...] = ("same", "good", "silence")
 
 KEEP_PROBABILITY = 0.5
-"""Probability that an event that had not begun happens at all, in a "same" future."""
+"""In a rerun whose faults continue ("same"), the probability that each event still to come is kept."""
 MIN_FUTURE_SECONDS = 0.5
-"""Enough for an election."""
+"""The least time for which a rerun goes on after it diverges. That is enough for an election."""
 END_MARGIN_SECONDS = 0.001
-"""A plan must last beyond its last fault's beginning, also after its nanoseconds are rounded to seconds."""
+"""The extra seconds of a rerun's plan.
+
+A plan must last beyond the start of its last fault, even after nanoseconds are rounded to seconds.
+"""
 
 
 def future(

@@ -30,7 +30,11 @@ MAX_NEIGHBOURS = 100
 SECONDS = 10.0
 """The default processor time. If it suffices for all neighbours, the ranking is repeatable."""
 HORIZON_FACTOR, HORIZON_NANOSECONDS, HORIZON_STEPS = 1.3, 200_000_000, 50
-"""Neighbours run this factor longer than the failure took, plus this much time or these steps."""
+"""When the variations of a failing run are stopped.
+
+They get `HORIZON_FACTOR` times what the failure took, plus these nanoseconds or these steps, whichever ends
+first.
+"""
 
 
 class Place(NamedTuple):
