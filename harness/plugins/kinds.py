@@ -24,7 +24,7 @@ HANDLERS, INVARIANT = "splitbrain.systems.node:Node", "splitbrain.systems.invari
 LABEL = re.compile(r"answer|(?:send|note|answer) \S+")
 """Matches an entry of `Invariant.about`, which names the messages that an invariant checks."""
 MAX_CALLS_OF_SERVES = 100
-"""`serves` is tried on so many sets of nodes at most, since their number triples with each role."""
+"""The most sets of nodes on which a system's `serves` is tried. Their number triples with each role."""
 
 # The forms that an attribute may have to take, as an error message describes them.
 NAME = "a name of letters, digits, '-', '_' and '.'"

@@ -9,7 +9,7 @@ There are three ways to name a class of any kind, including built-in ones:
 A system may also be the path of an executable that speaks Maelstrom's protocol, such as ./node, or of a
 compose file.
 
-Files name others in turn: a workload its model, a system its workloads and invariants, a plan its faults. A
+Files name others in turn: a workload its model, a system its workloads and properties, a plan its faults. A
 relative path in such a name is resolved beside the file of the class or plan that names it (`beside`).
 
 A class that is already loaded can be lent under its reference (`lending`). Lookups then return that class and
@@ -67,7 +67,7 @@ if TYPE_CHECKING:
     from importlib.metadata import EntryPoint
 
 LENT: ContextVar[Mapping[tuple[str, str], type]] = ContextVar("LENT", default=MappingProxyType({}))
-"""The currently lent classes, by kind and reference."""
+"""The already loaded classes that `find` returns inside a `lending` block, by kind and reference."""
 
 BARE = "splitbrain.systems.system"
 """The module that makes a system of a node class."""
@@ -79,7 +79,7 @@ DESCRIBED = "splitbrain.servers.described"
 """The module that makes a system of a TOML file."""
 
 COMPOSE = "splitbrain.servers.compose.system"
-"""The same for a compose file."""
+"""The module that makes a system of a compose file."""
 
 CLIENT_LIBRARIES = {
     "etcd3gw": "etcd3gw",
@@ -108,7 +108,7 @@ UNLISTED = {
     ("faults", "new-disk"): "splitbrain.faults.interventions:NewDisk",
     ("faults", "removal"): "splitbrain.faults.interventions:Removal",
 }
-"""The names in the plan of a run that a test has driven. They are found, but offered to nobody."""
+"""Internal plug-ins that occur in the plan of a scenario's run. `find` knows them, but no list shows them."""
 
 
 @dataclass(frozen=True)
