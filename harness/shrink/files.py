@@ -12,9 +12,12 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 CONTROL_RUNS = 4
-"""A shrunk plan fails at least every other time, so four passes are luck one time in sixteen at most."""
+"""How many runs must pass when the power cuts lose no data.
+
+A shrunk plan fails at least every other time, so four passes are luck one time in sixteen at most.
+"""
 TRIES = 3
-"""What a power cut loses is drawn, so a file gets several runs to do its harm."""
+"""How many runs each set of files gets to cause the failure, since what a power cut loses is random."""
 
 
 def harmful_files(

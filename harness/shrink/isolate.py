@@ -29,7 +29,11 @@ if TYPE_CHECKING:
 
 PARTITION = "partition"
 CUT_DELAY_SECONDS = 0.06
-"""Long enough for an operation and two redirects on an even network, and shorter than most heartbeats."""
+"""The seconds from an operation to the partition that follows it.
+
+That is enough for the operation and two redirects on a network without jitter, and shorter than most
+heartbeats.
+"""
 
 SEEDS = 1
 MAX_CUT_TIMES = 3

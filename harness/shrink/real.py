@@ -54,7 +54,7 @@ class ShrunkPlan:
     original: tuple[int, int] = (0, 0)
     """In how many of how many runs the original plan failed."""
     is_minimal: bool = False
-    """Whether it failed when it was measured, and only ever passed without any one of its faults."""
+    """Whether this plan failed when it was measured, and every run without one of its faults passed."""
 
 
 @dataclasses.dataclass

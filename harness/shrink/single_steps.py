@@ -32,7 +32,10 @@ if TYPE_CHECKING:
 Step = MessageStep | TimerStep
 
 MAX_STEPS = 1_000
-"""Each step costs a few runs. Nobody reads a longer story step by step."""
+"""A run with more steps than this is not shrunk step by step.
+
+Each step costs a few runs, and nobody reads a longer story in full.
+"""
 
 
 def applies(resolved: Resolved, kind: str) -> bool:
