@@ -34,10 +34,10 @@ VERBS_WITH_ALLOW = (
     *("run", "explore", "campaign", "check", "explain"),
     *("report", "replay", "serve", "shrink", "findings", "bisect", "ci", "clean"),
 )
-"""Verbs that read files which can name code."""
+"""The subcommands that have `--allow`, because they read files which can name code."""
 
 PORTABLE_VERBS = ("check", "verify", "explain", "report", "convert", "runs", "findings", "serve")
-"""They only read and write files. The others need the processes, signals or locks of Unix."""
+"""The subcommands that only read and write files. The others need Unix's processes, signals or locks."""
 
 
 def _allow(_context: click.Context, _parameter: click.Parameter, paths: tuple[Path, ...]) -> None:

@@ -64,9 +64,9 @@ if TYPE_CHECKING:
 
 DEFAULT_SECONDS = 60.0
 OVERTIME_SECONDS = 240.0
-"""Without a limit, a search goes on for up to so much longer, until it has enough runs for a verdict."""
+"""Without a limit from the user, a search may take this much longer to get enough runs for a verdict."""
 MAX_UNDECIDED_KEPT = 3
-"""Further runs without a verdict are only named by their seeds."""
+"""The most runs without a verdict that are stored. Further ones are only named by their seeds."""
 
 
 @click.command(cls=OptionsByTopic)

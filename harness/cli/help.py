@@ -203,10 +203,10 @@ OF_A_RUN = {
     "--fault-interval": ("--fault-interval", "--nemesis-interval"),
     "--host": ("--host", "--node"),
 }
-"""All names of some of the flags that `spec/options.py` declares. Stored commands have the declared one."""
+"""All spellings of each flag of `spec/options.py` that has several. Stored commands use the key."""
 EARLIER_VERBS = {"promises": "properties"}
 JEPSEN_VERBS = {"test": "run", "test-all": "campaign", "analyze": "check"}
-"""These are only suggested, since their arguments differ from ours."""
+"""Our subcommand for each of Jepsen's. It is only suggested, since the arguments differ."""
 
 
 class _WithSynonyms(click.Option):

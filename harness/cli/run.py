@@ -132,9 +132,10 @@ def _is_known(verdict: Verdict, prepared: Prepared, store: Path) -> bool:
 
 
 def _conclude(verdicts: list[Verdict], store: Path, *, json_output: bool) -> int:
-    """Record the combined verdict of several runs, print it, and return its exit code.
+    """Combine the verdicts of a command's runs, store the result if it is INVALID, and return its exit code.
 
-    With `--json` it is not printed, so that each line of the output remains one run.
+    The result is printed if there were several runs. With `--json` it is not, so that each line of the output
+    remains one run.
     """
     from ..conclusion.stored import record_conclusion
     from ..conclusion.summary import conclude_series

@@ -120,7 +120,7 @@ def how_to_shrink(directory: RunDirectory) -> str:
 
 
 def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
-    """Write the shrunk case with its story and diagram, print them, and return the exit code."""
+    """Write the shrunk case with its story and diagram, print the story, and return the exit code."""
     replayed, story = write_failure(shrunk.case, output)
     written = [output, output.with_suffix(".txt"), output.with_suffix(".svg")]
     run = output.with_suffix(RUN_SUFFIX)

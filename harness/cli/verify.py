@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.verifier import Verification
 
 EXIT_CODES = {False: INVALID, "unknown": UNKNOWN, True: VALID}
-"""By whether a certificate holds, the worst first."""
+"""The exit code for each answer to whether a certificate holds, the worst first."""
 
 
 @click.command()
