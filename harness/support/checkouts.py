@@ -22,9 +22,10 @@ REPOSITORY_VARIABLES = frozenset(
         ),
     }
 )
-"""They outrank Git's working directory, and Git sets some of them for hooks and aliases.
+"""The variables that point Git at a repository, whatever its working directory is.
 
-Of those that `git rev-parse --local-env-vars` lists, only settings such as `safe.directory` are passed on.
+Git sets some of them for hooks and aliases. Of those that `git rev-parse --local-env-vars` lists, only
+settings such as `safe.directory` are passed on.
 """
 
 

@@ -223,7 +223,7 @@ def most_telling(
     closeness: Callable[[LogLine], int],
     events: Sequence[float] = (),
 ) -> list[LogLine]:
-    """Return the `most` most informative of `lines`, in their order. `logged` has all lines of the logs.
+    """Return the `most` most informative of `lines`, in their order. `logged` has all lines that were read.
 
     `closeness` says how closely a line belongs to the failure, from 0 up. A kind of line that is logged more
     than `ROUTINE_PER_SECOND` times is left out, unless it is close. No node repeats a kind until all other

@@ -3,7 +3,7 @@
 GAVE_UP = "server-gave-up"
 """The kind of the note by which earlier releases recorded that a server exited on a damaged disk."""
 LEFT = "server-left"
-"""The same for a server that exited while it was no member of the cluster."""
+"""The kind of the note by which earlier releases recorded that a server exited while it was no member."""
 ADAPTERS_MISTAKE = "adapter-error"
 """The field of a history line whose error came from the adapter's own code."""
 NOT_SENT = "not sent: "

@@ -40,7 +40,7 @@ STORED = re.compile(
     r"|PG(HOST|HOSTADDR|PORT|DATABASE|USER|SERVICE|SERVICEFILE|SSLMODE|SSLROOTCERT|TARGETSESSIONATTRS)"
 )
 PASSWORDS = re.compile(r".*(PASSWORD|PASSWD|_PWD)|SPLITBRAIN_HIDDEN_URLS|AWS_SESSION_TOKEN")
-"""These aim nothing, and nothing of them is stored."""
+"""Matches the variables that hold secrets. They choose no target, and not even their digests are stored."""
 OF_A_TERMINAL = re.compile(
     r"_|PWD|OLDPWD|SHLVL|COLUMNS|LINES|DISPLAY|STY|WINDOW|LANG|LC_\w+|PS[0-4]|MAIL|MOTD_SHOWN"
     r"|(\w*_)?(I?TERM|TERMINAL|TERMINFO|TTY|COLORTERM|COLORS?|WINDOW_?ID)(_\w*)?|XDG_(?!CONFIG_HOME)\w+"
@@ -49,7 +49,10 @@ OF_A_TERMINAL = re.compile(
     r"|PYTHONHASHSEED|SPLITBRAIN_RESTARTED"
     r"|GITHUB_(ACTION\w*|ENV|OUTPUT|PATH|STATE|STEP_SUMMARY)"
 )
-"""These differ between any two terminals or steps of a job. They count only if a command names them."""
+"""Matches the variables that differ between any two terminals or steps of a job.
+
+A difference in one counts only if a command names it.
+"""
 DIGEST_CHARACTERS = 5
 
 

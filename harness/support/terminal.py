@@ -32,7 +32,7 @@ _STEERING = re.compile(
     r"|##(?:vso|teamcity)?\["
 )
 _UNFINISHED = re.compile(r"(?:^\s*:|#(?:#[a-z]{0,8})?)\Z")
-"""The end of a line so far, if the next write could complete a command."""
+"""Matches the end of an unfinished line that the next write could turn into a CI runner's command."""
 
 
 def plain(text: str, *, colours: bool = False) -> str:
