@@ -11,7 +11,7 @@ from contextlib import suppress
 
 VARIABLE = "SPLITBRAIN_SETUP_FACTOR"
 MAX_FACTOR = 100
-"""The largest factor by which the user may stretch the time limits.
+"""The largest factor by which the user may lengthen the time limits.
 
 With it, a host that has lost its controller keeps a run's faults for a quarter of an hour.
 """

@@ -168,7 +168,7 @@ NO_MARKS = Marks()
 
 
 def has_expired(mark: Remark, gone: Night | None) -> bool:
-    """Return whether a finding's mark as known has lapsed, because its bug went away after it was marked.
+    """Return whether a finding's mark as known has expired, because its bug went away after it was marked.
 
     `gone` is the last record that the finding's replay passed, or None.
     """

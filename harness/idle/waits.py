@@ -35,9 +35,9 @@ LONG_OUTAGE = 120 * SECOND
 A shorter fault is meant to be under load throughout, so that a replica falls behind.
 """
 MIN_LEG, MAX_LEG = 20 * SECOND, 300 * SECOND
-"""The shortest and the longest stretch of skipping during which the clients are held back.
+"""The shortest and the longest period of skipping during which the clients are held back.
 
-Within these limits, a stretch is as long as the wait has been so far. A run may notice that much too late
+Within these limits, a period is as long as the wait has been so far. A run may notice that much too late
 that the system is back.
 """
 ASKING = SECOND // 3
@@ -51,7 +51,7 @@ At that pace, a wait of an hour would take most of a real hour.
 
 
 class IdleTime:
-    """Skips the idle time of one run, in stretches during which the clients are held back.
+    """Skips the idle time of one run, in periods during which the clients are held back.
 
     Without `--skip-idle` it does nothing. Times are counted on the run's clock.
     """
@@ -61,14 +61,14 @@ class IdleTime:
         self._cluster = cluster
         self._skipper = cluster.skipper
         self._leg: Skip | None = None
-        """The current stretch of skipping: its start, its planned end, and the total skipped before it."""
+        """The current period of skipping: its start, its planned end, and the total skipped before it."""
         self._next_leg = 0
         self._progress: tuple[int, int] | None = None
         """When the current wait last made progress, and the total that had been skipped by then."""
 
     @property
     def is_skipping(self) -> bool:
-        """Whether a stretch of skipping is under way, as opposed to a moment in which the clients may ask."""
+        """Whether a period of skipping is under way, as opposed to a moment in which the clients may ask."""
         return self._leg is not None
 
     def turn(self, since: int, until: int, *, under_fault: bool = False) -> None:

@@ -247,9 +247,9 @@ class Reduction:
         return best
 
     def through_windows(self, end: int) -> Witness | None:
-        """Return a small witness from the shortest stretch of the history before `end` that has a violation.
+        """Return a small witness from the shortest segment of the history before `end` that has a violation.
 
-        Ever longer stretches are tried. Returns None if none of them has a violation, or the work runs out.
+        Ever longer segments are tried. Returns None if none of them has a violation, or the work runs out.
         """
         states = states_left(self.calls, self.kinds, self.model, end)
         left = {call: self.with_value(state) for call, state in states.items()}

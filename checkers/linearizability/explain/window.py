@@ -110,9 +110,9 @@ def states_left(calls: Calls, kinds: Kinds, model: Model, end: int) -> dict[int,
 
 
 def windows(calls: Calls, kinds: Kinds, end: int, left: Mapping[int, int] | None = None) -> Iterator[Batch]:
-    """Yield stretches of a key's history that end at the position `end`, in batches of growing length.
+    """Yield segments of a key's history that end at the position `end`, in batches of growing length.
 
-    Each batch starts up to four times as far back as the one before. A stretch starts at a call after which
+    Each batch starts up to four times as far back as the one before. A segment starts at a call after which
     the state is certain: a register access, or a call in `left`, which maps calls to the id of the state
     after them. The shortest calls are preferred as starts, since they overlap the fewest others.
     """

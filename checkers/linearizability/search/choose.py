@@ -169,9 +169,9 @@ class Searches:
         return Decided(Linearization(order), OPTIMISTIC)
 
     def if_frozen(self, passed: int) -> Decided | None:
-        """Look for a violation in a long stretch with few states, just before where a search is stuck.
+        """Look for a violation in a long segment with few states, just before where a search is stuck.
 
-        Such a stretch arises, for example, while a replica is stale. `passed` is the number of returns that
+        Such a segment arises, for example, while a replica is stale. `passed` is the number of returns that
         the search has explained.
         """
         from .near_dead_end import refute_if_frozen

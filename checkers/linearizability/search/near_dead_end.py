@@ -34,13 +34,13 @@ if TYPE_CHECKING:
     from ...models import Model
 
 RETURNS_BEYOND = (0, 4, 16)
-"""How many returns past the search's dead end the short stretches of the history end, in successive tries.
+"""How many returns past the search's dead end the short segments of the history end, in successive tries.
 
-A call that is still running at the end of a stretch loses its result, which may be needed.
+A call that is still running at the end of a segment loses its result, which may be needed.
 """
 MAX_RETURNS_BEYOND = 128
 MAX_WIDE_STATES = 16
-"""The limits on a long stretch of the history: the returns past the dead end, and the number of states.
+"""The limits on a long segment of the history: the returns past the dead end, and the number of states.
 
 The work of checking it grows with the square of the states.
 """
@@ -48,9 +48,9 @@ WIDE_WINDOWS = 2
 FROZEN_MIN_CALLS = 64
 """If this many completed calls show only a few states, the object has probably stopped changing."""
 MAX_CONFIGURATIONS = 20 * CANDIDATE_CONFIGURATIONS
-"""The most search states that are visited in all short stretches together.
+"""The most search states that are visited in all short segments together.
 
-If the stretches so far were too hard for that, so are the rest.
+If the segments so far were too hard for that, so are the rest.
 """
 WALK, PRICED = "configurations", "priced"
 SEARCHES = {WALK: configuration_graph.decide, PRICED: pricing.decide}
@@ -72,7 +72,7 @@ class _Shown(NamedTuple):
 
 
 def refute(calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: int) -> Decided | None:
-    """Look for a violation in the stretches of a key's history that end just after a search got stuck.
+    """Look for a violation in the segments of a key's history that end just after a search got stuck.
 
     `passed` is the number of returns that the search has explained. Returns None if no violation is found.
     """
@@ -83,9 +83,9 @@ def refute(calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: 
 def refute_if_frozen(
     calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: int
 ) -> Decided | None:
-    """Look for a violation as `refute` does, but only if a long stretch with few states shows one.
+    """Look for a violation as `refute` does, but only if a long segment with few states shows one.
 
-    A valid history seldom has such a stretch, so this is cheap enough to try early.
+    A valid history seldom has such a segment, so this is cheap enough to try early.
     """
     dead_end = _DeadEnd(calls, kinds, model, budget, passed)
     refuted = dead_end.by_wide_windows(FROZEN_MIN_CALLS, count=1)
@@ -124,9 +124,9 @@ class _DeadEnd:
         return None
 
     def by_wide_windows(self, least: int = 0, count: int = WIDE_WINDOWS) -> Decided | None:
-        """Look for a violation in the `count` longest stretches before the dead end that have few states.
+        """Look for a violation in the `count` longest segments before the dead end that have few states.
 
-        They are checked by the method for many timed-out calls. Stretches of fewer than `least` completed
+        They are checked by the method for many timed-out calls. Segments of fewer than `least` completed
         calls are skipped.
         """
         if FOREVER not in self._calls.returns:
@@ -173,11 +173,11 @@ class _DeadEnd:
         return _Shown(window, members, calls.restricted(members, crashed, len(self._kinds.calls) // 2))
 
     def _is_too_wide(self, window: Window, end: int) -> bool:
-        """Return whether the stretch from the start of `window` to `end` is unfit for checking by itself.
+        """Return whether the segment from the start of `window` to `end` is unfit for checking by itself.
 
         It is if its calls touch keys that its starting call doesn't determine, or lead to too many states. It
         also is if the model can't merge states, since the whole key is then no harder to check than the
-        stretch.
+        segment.
         """
         calls = self._through(window._replace(end=end)).calls
         described = [self._kinds.calls[kind] for kind in set(calls.kinds)]
@@ -210,7 +210,7 @@ class _DeadEnd:
         return outcome
 
     def _as_refutation(self, shown: _Shown, outcome: Outcome, algorithm: str) -> Decided | None:
-        """Convert the refutation of a stretch of a key's history into one of the whole key.
+        """Convert the refutation of a segment of a key's history into one of the whole key.
 
         Returns None unless `outcome` is a refutation that names the call at which the search got stuck.
         """
