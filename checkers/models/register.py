@@ -101,7 +101,10 @@ def cas_changes_nothing(call: Call) -> bool:
 
 
 def cas_access(call: Call) -> Access:
-    """Return a cas as an `Access`. If it was not applied, the register held anything but its old value."""
+    """Return the value that a compare-and-set has found in the register, and the one that it wrote.
+
+    If it was not applied, it wrote nothing, and the register held some other value than the expected one.
+    """
     old, new = call.value
     return Access(reads=old, writes=new) if call.applied else Access(differs=old)
 

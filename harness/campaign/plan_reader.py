@@ -321,7 +321,10 @@ class _Reader:
         return read_hosts(file) if is_file else (read_host(text),)
 
     def _word(self, name: str, word: str | None) -> Any:
-        """Convert a value from the plan to the form that a `Test` holds."""
+        """Convert `word`, which the campaign file gives for the key `name`, to the value of a test's field.
+
+        A path is resolved against the file's folder. A list of faults with commas becomes a tuple.
+        """
         if word is None or name == "bug":
             return word
         if name == "system":

@@ -133,10 +133,10 @@ def _digest(space: RealSpace, steps: Steps, lease: float | None) -> str:
 
 
 def _has_its_answer(sweep: Sweep) -> bool:
-    """Return whether a sweep has confirmed a violation, and has no more need to look for its cause.
+    """Return whether a sweep, which tries one fault at each step of a program, has found enough to stop.
 
-    A violation under the plain load, without any fault, settles the verdict. But the sweep then still
-    finishes its first tier of experiments, which may show the cause.
+    It has once a fault is confirmed to cause a violation. A violation without any fault settles the verdict
+    too. But the sweep then still tries the faults of the highest priority, which may show the cause.
     """
     causes = [experiment for _, experiment in sweep.grid.confirmed()]
     if any(causes) or not causes or sweep.is_learning:

@@ -74,7 +74,10 @@ def _with_effect(fault: FaultRecord, outcome: Outcome) -> FaultRecord:
 
 
 def _lives(node: str, outcome: Outcome) -> list[IncarnationRecord]:
-    """Return a life for each crash of a node. Kills need none, since no rule objects to one."""
+    """Make up the records of a node's starts for an old run, which stored only its unexpected exits.
+
+    Each such exit gets a record. A start that a fault has ended needs none, since it can't be a violation.
+    """
     crashes = [
         IncarnationRecord(
             started=0, up=0, ended=exited.time or outcome.ended, status=exited.status, log=exited.log

@@ -159,6 +159,7 @@ class Generator(ABC):
 
 Answer: TypeAlias = tuple[Invocation | Pending | None, Generator]
 Liftable: TypeAlias = "Generator | Mapping[str, Any] | Sequence[Any] | Callable[[Context], Any] | None"
+"""Anything that is accepted in place of a generator: an operation, a sequence, a function or None."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -54,5 +54,5 @@ def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[Chec
 
 
 def judge_idle_time(run: StoredRun, draft: Draft) -> None:
-    """Add the remarks on idle time to a verdict."""
+    """Add to a verdict how much time `--skip-idle` has skipped, or a hint that this option may help."""
     draft.remarks += remarks_on_idle_time(run.spec, run.outcome, draft.results)

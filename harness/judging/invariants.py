@@ -102,7 +102,8 @@ def _violation(system: type[System], invariant: InvariantRecord, breach: Breach,
         after = f"after {breach.after} at {breach.time / SECOND:.3f} s"
         how = f"{said}, and {after} its disk no longer backed that."
     else:
-        how = f"{said}." if breach.explanation else f"{said}, although its disk did not back that."
+        reason = "" if breach.explanation else ", although what it had synced to disk did not justify that"
+        how = f"{said}{reason}."
     rule = f": {invariant.rule.removesuffix('.')}." if invariant.rule else "."
     sentences = [f"{breach.node} broke the rule {invariant.name}{rule}", how, breach.explanation, harm]
     if invariant.is_built_in and not is_ours(system):

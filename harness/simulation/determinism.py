@@ -400,7 +400,11 @@ class _OtherProcess:
 
 @collection_rare()
 def serve(requests: TextIO, answers: TextIO) -> None:
-    """Read a case from the first line of `requests`, and answer each further line as a request about it."""
+    """Do the part of the second process, in which a simulated run is repeated to check its determinism.
+
+    The first line of `requests` is the run's specification, as JSON. Each further line names a request of
+    `_Responder` and its arguments. Each result, or an error, is written to `answers` as a line of JSON.
+    """
     for answer in _answer_requests(requests):
         answers.write(json.dumps(answer) + "\n")
         answers.flush()

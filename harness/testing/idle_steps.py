@@ -44,7 +44,10 @@ class Place(NamedTuple):
 
 
 class Steps:
-    """The steps of one scenario that may turn out to have done nothing."""
+    """Collects the steps of a test that may have no effect, so that the test can be warned of them.
+
+    An example is a call of `drop` that no message ever matches.
+    """
 
     def __init__(self) -> None:
         self._steps: list[tuple[Place, Callable[[], str]]] = []

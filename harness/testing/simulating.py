@@ -278,7 +278,10 @@ def subject_of(tested: Any, client: type[Client] | None = None) -> Subject:
 
 
 def names_in(given: Iterable[T] | str) -> list[T | str]:
-    """Return a list of names. One text is read as on the command line, and as `splitbrain.run` reads it."""
+    """Return an argument such as `faults` as a list.
+
+    A string is split at its commas, as in "kill,pause". The string "none" gives an empty list.
+    """
     if isinstance(given, str):
         return [name for name in map(str.strip, given.split(",")) if name not in ("", "none")]
     return list(given)

@@ -69,9 +69,11 @@ class _Group(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LiveGroups(Operations):
-    """Like `Grouped`, but each group draws a lifetime of at most `lifetime`, and retired ones are used again.
+    """An endless stream of the operations that `make` returns, each on one of a few groups of keys.
 
-    `numbered` counts the groups that there have been.
+    Unlike in `Grouped`, each group is replaced by a new one after its own random number of operations, which
+    is at most `lifetime`. Now and then an operation goes to any group that there has been, even a replaced
+    one. `numbered` counts those groups.
     """
 
     make: Callable[[Random, int], tuple[str, Any]]

@@ -123,7 +123,10 @@ class OnCells(Workload):
     def wide_steps(
         self, cells: list[str], options: Mapping[str, Any], random: Random, number: int, reads: float
     ) -> list[Any]:
-        """Return a transaction's reads and writes under `mix=2` or later. `reads` is the share of reads."""
+        """Return the reads and writes of one random transaction. `reads` is the share of reads.
+
+        This is used if the workload's option `mix` is at least 2, which asks for more varied transactions.
+        """
         longest = options.get("longest", USUAL_STEPS)
         return draw_steps(self.write, cells, random, longest=longest, number=number, reads=reads)
 

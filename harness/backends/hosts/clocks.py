@@ -32,7 +32,7 @@ class Answer(NamedTuple):
 
     @property
     def margin(self) -> int:
-        """The error bound of `ahead` and `wall`."""
+        """The largest possible error of this measurement, which is half of its round trip."""
         return (self.received - self.sent + 1) // 2
 
 

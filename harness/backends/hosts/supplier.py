@@ -55,9 +55,12 @@ ADVICE = {
 
 
 class Supplier:
-    """Equips the hosts of one run. `homes` has each node's agent, and `needs` the capabilities for faults.
+    """Checks that the SSH hosts of one run have the programs that it needs, and uploads its files to them.
 
-    Make it before the logins: it reads the files and builds the clock library, and agents don't wait long.
+    `homes` names the agent that runs each node, and `needs` are the capabilities that the faults require.
+
+    Create this object before logging in to the hosts. It reads the files and builds the library for clock
+    faults, and an agent that was already started would not wait that long.
     """
 
     def __init__(

@@ -198,7 +198,11 @@ class Partition(Fault):
 
 
 def _side(entry: PlannedFault, shape: str, view: ClusterView, random: Random) -> tuple[str, ...]:
-    """Return the nodes that a shape cuts off: the leader, the entry's target, or random ones."""
+    """Return the nodes that the planned partition `entry` cuts off from the others.
+
+    If its `shape` is "leader-alone", that is the leader. Otherwise it is the nodes that the plan names as the
+    target, or random ones if it names none.
+    """
     if shape == "leader-alone":
         return (leader(view, random),)
     size = len(view.nodes)

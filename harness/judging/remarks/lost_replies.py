@@ -69,7 +69,10 @@ class Strike(NamedTuple):
 
 
 def strikes_of(records: Sequence[FaultRecord]) -> list[Strike]:
-    """Return the messages that these faults have lost, as their evidence lists them."""
+    """Return a `Strike` for each message that these faults have dropped.
+
+    A fault's record has the outcome of each of its actions, which lists the messages that it has dropped.
+    """
     return [
         Strike(record.id, **strike)
         for record in records

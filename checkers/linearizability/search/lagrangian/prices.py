@@ -131,7 +131,7 @@ def costs_to_go(relaxed: Relaxation, rates: Costs, budget: Budget) -> Sequence[i
 
 
 def _charged_edges(relaxed: Relaxation, rates: Costs, budget: Budget) -> _Edges:
-    """Return the edges for one pass, and count its work."""
+    """Return the graph's edges with their costs, and charge the `budget` for one pass over all of them."""
     budget.charge(len(relaxed.sources) // EDGES_PER_CONFIGURATION)
     return _Edges(relaxed.sources, relaxed.targets, relaxed.change_of, column(rates.costs))
 
