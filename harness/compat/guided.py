@@ -52,7 +52,7 @@ def remark_on_guided_campaign(campaigns: Path) -> str:
     folder = campaigns / "corpus"
     if cases := sum(len(cases_of_corpus(path)) for path in folder.glob("*.json")):
         return (
-            f"{remark} The {cases:,} cases that the guided search saved in {folder} are no longer used, so "
-            "you may delete that folder."
+            f"{remark} The {cases:,} cases in {folder}, which a guided search saved, are no longer used. "
+            "You may delete that folder."
         )
     return remark
