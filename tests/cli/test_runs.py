@@ -298,9 +298,9 @@ def test_fail_fast_lets_a_healthy_run_go_on_to_its_end(judged):
 
 
 HASTY = """
-from splitbrain.systems.properties import Broken, Promise
+from splitbrain.systems.properties import Broken, Property
 
-class Hasty(Promise):
+class Hasty(Property):
     name, summary = "hasty", "it objects to what it later finds in order"
 
     def check(self, run):

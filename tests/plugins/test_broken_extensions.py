@@ -10,7 +10,7 @@ from splitbrain.checkers.models import Model
 from splitbrain.faults.base import Draw, Fault, Injection
 from splitbrain.systems.contract import Client
 from splitbrain.systems.node import Node
-from splitbrain.systems.properties import Promise
+from splitbrain.systems.properties import Property
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Role
 from splitbrain.workloads.base import Workload
@@ -165,7 +165,7 @@ class Unannounced(Exception):
     pass
 
 
-class RaisingPromise(Promise):
+class RaisingPromise(Property):
     name = "raising-promise"
     summary = "can't be checked"
 
