@@ -24,6 +24,14 @@ from tests.releases.records import RELEASES, unpacked
 
 SAME_EXAMPLE = ("01f1afb", "8cbafac", "5575604")
 """These have the pytest example of the release before them, which takes a minute."""
+REAL_SCENARIOS = "test_real_scenarios.py"
+"""This example has a test of its own: it names the reader's SSH hosts, and is meant to find a bug of etcd."""
+
+
+def run_examples(release, tmp_path, *arguments):
+    examples = unpacked(release, tmp_path) / "examples"
+    command = [sys.executable, "-m", "pytest", *arguments]
+    return subprocess.run(command, cwd=examples, capture_output=True, text=True, check=False)
 
 
 @pytest.mark.slow
@@ -36,11 +44,18 @@ SAME_EXAMPLE = ("01f1afb", "8cbafac", "5575604")
     ],
 )
 def test_the_pytest_example_of_a_release_passes(release, tmp_path):
-    examples = unpacked(release, tmp_path) / "examples"
-    done = subprocess.run(
-        [sys.executable, "-m", "pytest"], cwd=examples, capture_output=True, text=True, check=False
-    )
+    done = run_examples(release, tmp_path, f"--ignore={REAL_SCENARIOS}")
     assert done.returncode == 0, done.stdout
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+@pytest.mark.needs("etcd", "ip", "nft")
+def test_the_real_scenarios_of_a_release_end_as_its_manual_says(tmp_path):
+    done = run_examples("472ef21", tmp_path, REAL_SCENARIOS, "-k", "not ssh")
+    assert "1 failed, 3 passed, 1 deselected" in done.stdout, done.stdout
+    assert f"FAILED {REAL_SCENARIOS}::test_a_watch_sees_a_delete_at_the_compacted_revision" in done.stdout
+    assert "missed revision 3" in " ".join(done.stdout.split())
 
 
 @pytest.mark.costly
