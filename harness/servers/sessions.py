@@ -154,7 +154,7 @@ class Session:
         self._connections.end_session()
 
     def allow(self, seconds: float) -> None:
-        """Raise the timeout of this session's calls to `seconds`, if that is over twice the current one.
+        """Raise the timeout of this client's calls to `seconds`, if that is over twice the current one.
 
         The connection is closed, since a client library is given its timeout when it connects.
         """
