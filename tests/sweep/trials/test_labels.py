@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from splitbrain.sweep.trials.labels import sql
 from splitbrain.sweep.trials.labels.base import ANYTHING, without_values
 from splitbrain.sweep.trials.labels.connection import MAX_LABEL_CHARACTERS, PROTOCOLS, ConnectionReader
 from splitbrain.sweep.trials.labels.sql import label_of, may_write, tables_of
@@ -189,10 +190,26 @@ def test_a_statement_whose_tables_are_not_plain_may_touch_any(statement, tables)
         ("UPDATE a SET n = 1; CALL archive()", f"a {ANYTHING}"),
         ("LOCK TABLE a, b IN EXCLUSIVE MODE", ANYTHING),
         ("SELECT FROM WHERE (", ANYTHING),
+        ("SELECT * FROM a, LATERAL take_stock(a.id)", f"a {ANYTHING}"),
+        ("SELECT * FROM a CROSS JOIN LATERAL take_stock(a.id) s", f"a {ANYTHING}"),
+        ("SELECT search(id, 1) FROM a", f"a {ANYTHING}"),
+        ("UPDATE a SET n = shop.restock(id)", f"a {ANYTHING}"),
+        ("SELECT count(*), coalesce(max(n), 0) FROM a WHERE id = ANY($1) AND n::int > 0", "a"),
+        ("INSERT INTO a VALUES (1, now()), (2, (SELECT n FROM b)), (3, now()) RETURNING id", "a b"),
+        ("INSERT INTO a VALUES (1), (2), (next_id()), (4)", f"a {ANYTHING}"),
     ],
 )
 def test_no_table_of_a_hard_statement_is_missed(statement, tables):
     assert tables_of(label_of(statement)) == set(tables.split())
+
+
+def test_the_rows_of_a_long_insert_are_parsed_once(monkeypatch):
+    parsed = []
+    tables_in = sql.tables_in
+    monkeypatch.setattr(sql, "tables_in", lambda text: parsed.append(text) or tables_in(text))
+    rows = ", ".join(f"({number}, 'x', now())" for number in range(500))
+    assert tables_of(label_of(f"INSERT INTO a VALUES {rows} ON CONFLICT DO NOTHING")) == {"a"}
+    assert parsed == ["INSERT INTO a VALUES (?, now()) ON CONFLICT DO NOTHING"]
 
 
 @pytest.mark.parametrize(

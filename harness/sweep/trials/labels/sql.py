@@ -11,7 +11,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from .base import NAMES_WITH_DIGITS
-from .sql_tables import tables_in
+from .sql_tables import COMPUTING_FUNCTION, tables_in
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -58,6 +58,9 @@ _SETTING = re.compile(
 )
 """Matches the value in a SET statement, which can't be recognised by quotes because it needs none."""
 _LIST_OF_VALUES = re.compile(r"\?(?: ?, ?\?)+")
+_VALUES = re.compile(r"\bVALUES ?(?=\()", re.IGNORECASE)
+_ROW_START = re.compile(r"(?: ?, ?)?\(")
+_PARENTHESIS = re.compile(r"[()]")
 
 _TABLE = re.compile(
     r'\b(?:FROM(?! STDIN\b)|INTO|(?<!FOR )(?<!DO )UPDATE|JOIN|TABLE|USING|COPY) (?:ONLY )?([\w".?]+)',
@@ -79,8 +82,7 @@ _WRITING_WORD = re.compile(r"\b(INSERT|DELETE|MERGE|INTO|(?<!FOR )(?<!KEY )UPDAT
 _BEFORE_PARENTHESIS = re.compile(r'([\w?]+)"? ?\(')
 _HARMLESS_BEFORE_PARENTHESIS = re.compile(
     r"select|from|join|on|using|where|having|and|or|not|in|any|all|exists|as|by|values|when|then|else|distinct"
-    r"|union|lateral|over|filter|array|row|cast|coalesce|nullif|greatest|least|count|sum|avg|min|max|now|extract"
-    r"|lower|upper|length|version|current_schema|current_setting|row_number|unnest|(array|string|jsonb?)_agg",
+    rf"|union|lateral|over|filter|{COMPUTING_FUNCTION.pattern}",
     re.IGNORECASE,
 )
 """Keywords, and functions that only compute. Any other function may write."""
@@ -163,10 +165,38 @@ def verb_and_table(label: str) -> str | None:
 def tables_of(label: str) -> frozenset[str]:
     """Return the tables that the SQL statements in `label` use.
 
-    A statement that names no table, or can't be parsed, adds `ANYTHING`, since it may use any.
+    A statement that names no table, calls a function or can't be parsed adds `ANYTHING`, since it may use
+    any.
     """
     statements = (statement for statement in label.split("; ") if not _CONTROL.fullmatch(statement))
-    return frozenset().union(*map(tables_in, statements))
+    return frozenset().union(*(tables_in(_without_repeated_rows(each)) for each in statements))
+
+
+def _without_repeated_rows(statement: str) -> str:
+    """Return a statement with each row of its VALUES only once, since parsing thousands takes seconds."""
+    pieces = []
+    position = 0
+    while values := _VALUES.search(statement, position):
+        pieces.append(statement[position : values.end()])
+        position = values.end()
+        rows = dict[str, None]()
+        while (end := _end_of_row(statement, position)) is not None:
+            rows[statement[position:end].lstrip(", ")] = None
+            position = end
+        pieces.append(", ".join(rows))
+    return "".join([*pieces, statement[position:]])
+
+
+def _end_of_row(label: str, start: int) -> int | None:
+    """Return where the row that begins at `start` ends, or None if none begins there or it isn't closed."""
+    if not _ROW_START.match(label, start):
+        return None
+    depth = 0
+    for parenthesis in _PARENTHESIS.finditer(label, start):
+        depth += 1 if parenthesis[0] == "(" else -1
+        if not depth:
+            return parenthesis.end()
+    return None
 
 
 def may_write(label: str) -> bool:

@@ -16,6 +16,13 @@ if TYPE_CHECKING:
 _MASK_IN_A_NAME = re.compile(r"(?<=[\w$])\?|\?(?=[\w$])")
 _PART_OF_A_NAME = "_masked_"
 _LITERAL = "'1'"
+COMPUTING_FUNCTION = re.compile(
+    r"array|row|cast|coalesce|nullif|greatest|least|count|sum|avg|min|max|now|extract|lower|upper|length|version"
+    r"|current_schema|current_setting|row_number|unnest|(array|string|jsonb?)_agg|abs|round|concat|date_trunc"
+    r"|clock_timestamp|gen_random_uuid|to_jsonb?|jsonb?_build_object",
+    re.IGNORECASE,
+)
+"""Matches the name of a function that only computes. Any other may read or write any table."""
 
 logging.getLogger("sqlglot").addHandler(logging.NullHandler())  # it warns of what it can't parse
 
@@ -32,7 +39,20 @@ def tables_in(statement: str) -> frozenset[str]:
         return frozenset({ANYTHING})
     # It keeps a command that it doesn't know as text, so that has no tables.
     tables = [table for table in tree.find_all(sqlglot.exp.Table) if not _names_a_subquery(table, tree)]
-    return frozenset(map(_name_of, tables)) or frozenset({ANYTHING})
+    may_use_any = not tables or any(_may_use_tables(each, text) for each in tree.find_all(sqlglot.exp.Func))
+    return frozenset(map(_name_of, tables)) | frozenset({ANYTHING} if may_use_any else ())
+
+
+def _may_use_tables(function: exp.Func, text: str) -> bool:
+    """Return whether a node of the statement `text` calls a function that does more than compute.
+
+    The name decides, since sqlglot takes a user's `search` or `split` for the function of another database.
+    It counts operators such as AND among the functions too, and those have no name in the text.
+    """
+    if "start" not in function.meta:
+        return function.key == "anonymous"
+    name = text[function.meta["start"] : function.meta["end"] + 1]
+    return not COMPUTING_FUNCTION.fullmatch(name)
 
 
 def _name_of(table: exp.Table) -> str:
