@@ -82,7 +82,10 @@ def _disagreement(reads: Sequence[ClientOperation]) -> Broken | None:
 
 
 def _replaced(read: ClientOperation, writes: Sequence[ClientOperation]) -> Broken | None:
-    """Return a violation if a final read returned a value that an acknowledged write had replaced."""
+    """Return a violation if a final read returned a value that an acknowledged write had replaced.
+
+    That write must have begun after every write that can be the source of the value had ended.
+    """
     sources = [each for each in writes if freeze(written(each)) == freeze(read.result)]
     last = max((each for each in writes if each.status == "ok"), key=lambda each: each.invoke, default=None)
     if last is None or any(each.complete is None or each.status == "info" for each in sources):

@@ -128,7 +128,10 @@ def _meaning_in_flag(word: str, kind: str) -> str | None:
 
 
 def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Sequence[GuessedCall]) -> bool:
-    """Return whether all reads that have one of the `words` in a field returned an empty result, or -1."""
+    """Return whether no read that has one of the `words` in a field has found a value.
+
+    An empty result is no value, and neither is the result -1, which some logs use for a missing key.
+    """
     own = guess.table.words(path)
     marked = [call for call in calls if call.answer is not None and own[call.answer] in words]
     results = (guess.answered(each, marked) for each in guess.reading.fields("result", calls[0].function))
