@@ -289,10 +289,16 @@ class Guess:
         """
         if path in self.stated or path in self.notes or self.reading.role(path, function) is not None:
             return False
+        return not self.lies_in_used_object(path, function)
+
+    def lies_in_used_object(self, path: str, function: str) -> bool:
+        """Return whether a field is part of an object that has a role as a whole, such as a written value."""
         while path := path.rpartition(".")[0]:
-            if self.reading.role(path, function) not in (None, "function", "function-event", "event"):
-                return False
-        return True
+            role = self.reading.role(path, function)
+            is_variant = self.table.is_enum(path) and (role == "outcome" or _is_write_result(role, function))
+            if role not in (None, "function", "function-event", "event") and not is_variant:
+                return True
+        return False
 
     def free(self, hint: Hint | None = None, function: str = ANY) -> list[str]:
         """Return the log's fields that have no meaning yet, those whose names fit `hint` best first."""
@@ -396,3 +402,7 @@ class Guess:
     def first(self, paths: Iterable[str], fits: Callable[[str], object]) -> list[str]:
         """Return the first field that fits, as a list that is empty if none does."""
         return next(([path] for path in paths if fits(path)), [])
+
+
+def _is_write_result(role: str | None, function: str) -> bool:
+    return role == "result" and vocabulary.kind_of(function) in ("write", "cas", "delete")

@@ -279,6 +279,8 @@ def _read_results(guess: Guess) -> list[str]:
             if guess.reading.role(path, function) not in ANSWERS:
                 continue
             texts = {each for each in guess.answered(path, calls) if type(each) is str and each}
+            if guess.table.is_enum(path) and vocabulary.kind_of(function) != "read":
+                texts = guess.words_of(path, calls).keys() - {""}
             known = {word: guess.stated_meaning(path, word, function) or _result_word(word) for word in texts}
             if not any(known.values()) or (guess.has_events and vocabulary.VALUE.exactly(path)):
                 continue
@@ -322,6 +324,10 @@ def _read_for_other_functions(guess: Guess, path: str) -> None:
         }
         if guess.is_free(path, function) and any(known.values()):
             guess.assign([path], "outcome", function)
+            results = [f"{each}." for each in guess.reading.fields("result", function)]
+            # In an enum, the variant that holds the result means success.
+            holding = (word for word in words if any(each.startswith(f"{path}.{word}.") for each in results))
+            known |= {word: known[word] or "ok" for word in holding}
             for word, meaning in known.items():
                 guess.mean(path, word, meaning or "error", function)
             _ask_of_results(guess, path, function, [word for word in known if known[word] is None])
@@ -434,11 +440,14 @@ def _says_absent_otherwise(guess: Guess) -> bool:
 def _distrust(guess: Guess, path: str) -> None:
     """Ask the user about a value that was guessed to mean "no answer", if reads with it returned real data.
 
-    If not even the field's name suggests an outcome, that guess is dropped instead.
+    Data is real if a write has stored it. If not even the field's name suggests an outcome, that guess is
+    dropped instead. Where reads return what no single write stores, as a bank's do, the user is asked if all
+    reads would count as unanswered, although some have a result.
     """
     reading = guess.reading
     words = guess.table.words(path)
     suspects = dict[str, str]()
+    of_all_reads = dict[str, str]()
     written = None
     for function, calls in guess.calls.items():
         results = reading.fields("result", function) if vocabulary.kind_of(function) == "read" else []
@@ -448,23 +457,32 @@ def _distrust(guess: Guess, path: str) -> None:
             word for word in reading.outcomes[path] if reading.meaning(path, word, function) in NO_OUTCOME
         }
         marked = [call for call in calls if call.answer is not None and words[call.answer] in failures]
+        answered = sum(call.answer is not None for call in calls)
         for call in marked:
             value = guess.value_of("result", call)
             if not is_empty(value) and call.answer is not None:
                 written = written_values(guess) if written is None else written
-                if token(value) in written and not guess.stated_meaning(path, words[call.answer], function):
-                    suspects[words[call.answer]] = function
+                word = words[call.answer]
+                if guess.stated_meaning(path, word, function):
+                    continue
+                if token(value) in written:
+                    suspects[word] = function
+                elif word in ("", *NO) and len(marked) == answered:
+                    of_all_reads[word] = function
     is_named = any(hint.exactly(path) for hint in (ERROR, STATUS, *FLAGS.values())) or path in reading.fields(
         "event"
     )
     if suspects and not is_named and not any(path in paths for paths in guess.mapped.values()):
         del reading.outcomes[path], reading.roles[path]
         guess.questions[:] = [each for each in guess.questions if each.path != path]
-    elif suspects and reading.fields("event") != ["type"]:  # Jepsen's info is meant
+    else:
         name = guess.table.short_name(path)
-        for word, function in suspects.items():
+        is_meant = reading.fields("event") == ["type"]  # Jepsen's info is meant
+        doubtful = ({} if guess.is_native else of_all_reads) | ({} if is_meant else suspects)
+        for word, function in doubtful.items():
             spelling = f"{function}:{name}:{word}"
-            description = f"a {function} with {name} {word} returned the value that it shows"
+            having = f"with {name} {word}" if word else f"without {name}"
+            description = f"a {function} {having} returned the value that it shows"
             alternative = Alternative(description, Choice(words=((spelling, "ok"),)))
             guess.questions.append(Question(path, Choice(words=((spelling, "info"),)), (alternative,)))
 

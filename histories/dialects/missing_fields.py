@@ -9,7 +9,9 @@ only in failures, such as an error, says by its absence that all went well. An e
 are recorded results. So is a missing `value` in the native format, which defines it as null.
 
 Go's `omitempty` leaves out `found: false`, and the empty value with it. So nothing is asked about a read that
-lacks both, if other reads have that flag and it is true in all of them.
+lacks both, if other reads have that flag and it is true in all of them. A delete that lacks the flag, while
+other deletes have it, is checked as a plain one. If it found no value, that may prove a violation, so this
+question can withhold a pass too.
 """
 
 from __future__ import annotations
@@ -44,7 +46,17 @@ def _ask(guess: Guess, path: str, function: str, assumed: str) -> None:
     as_read, unknown = (Choice(words=((f"{function}:{name}:", said),)) for said in (assumed, "info"))
     words = f"the answer to {vocabulary.with_article(function)} without {name} was not recorded"
     unrecorded = Alternative(words, unknown, only_excuses=True)
-    guess.questions.append(Question(path, as_read, (unrecorded,), is_remote=True))
+    answers = [unrecorded]
+    if assumed == "ok" and vocabulary.kind_of(function) == "delete" and _tells_found(guess, path):
+        missed = f"{vocabulary.with_article(function)} without {name} found no value"
+        answers.insert(0, Alternative(missed, Choice(words=((f"{function}:{name}:", "absent"),))))
+    guess.questions.append(Question(path, as_read, tuple(answers), is_remote=True))
+
+
+def _tells_found(guess: Guess, path: str) -> bool:
+    """Return whether a field says if there was a value: by its name, or because it does so for reads."""
+    is_named = vocabulary.FLAGS["found"].fits(path) or path in guess.mapped.get("found", ())
+    return is_named or "absent" in guess.reading.outcomes[path][""].values()
 
 
 def _lacking(guess: Guess, function: str) -> Iterator[str]:

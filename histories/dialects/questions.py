@@ -139,11 +139,9 @@ def _as_client_or_time(guess: Guess, path: str) -> Iterator[Alternative]:
 def ignoring(guess: Guess, path: str, functions: Iterable[str]) -> Choice:
     """Return the options that ignore a field in some functions, and leave it its roles in the others."""
     name = guess.table.short_name(path)
-    return Choice(
-        ignored=tuple(f"{function}:{name}" for function in functions)
-        if guess.reading.roles.get(path)
-        else (name,)
-    )
+    # Ignoring a field everywhere would also hide the fields inside it.
+    is_used = any(roles for each, roles in guess.reading.roles.items() if f"{each}.".startswith(f"{path}."))
+    return Choice(ignored=tuple(f"{function}:{name}" for function in functions) if is_used else (name,))
 
 
 def _as_total(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..answers import ADD_AND_GET, GET_AND_ADD
 from ..errors import Doubt
 from ..function_names import DECREMENTS
-from ..keys import identity
+from ..keys import UnequalCas, identity
 from . import vocabulary
 from .vocabulary import COUNT, FLAGS
 
@@ -122,6 +122,6 @@ def _compare(comparisons: Sequence[_Answered], *, has_flag: bool) -> int | None:
         if is_told and has_matched != completion["applied"]:
             contradictions.append(line)
         elif not has_matched:
-            invocation["value"] = [found, found]
+            invocation["value"] = UnequalCas.of(invocation["value"], found)
             completion["applied"] = True
     return min(contradictions, default=None)

@@ -87,6 +87,8 @@ class _Layout(NamedTuple):
     unread: list[Field]
     shared: frozenset[str]
     """The fields that other functions use. Go writes their zero values for this one too."""
+    opened: frozenset[str]
+    """The fields whose members are fields too, in the records that have an object there."""
     request: str | None
     answer: str | None
     """The objects that a user's model gets whole, because they hold more than a value."""
@@ -499,7 +501,8 @@ def _unread(record: LogRecord, layout: _Layout, part: str) -> dict[Field, Any]:
     unread = {}
     for field in layout.unread:
         value = fields.get(field.name)
-        if value is not None and (value or field.name not in layout.shared):
+        is_opened = type(value) is dict and field.name in layout.opened
+        if value is not None and (value or field.name not in layout.shared) and not is_opened:
             flag = (
                 FLAG_WORDS.get(value.lower()) if type(value) is str and record.spellings is not None else None
             )
@@ -524,7 +527,9 @@ def _layout_of(table: Table, reading: Reading, function: str) -> _Layout:
         if not table.holds_only_objects(path) and not any(path.startswith(f"{each}.") for each in values)
     ]
     shared = frozenset(path for path, roles in reading.roles.items() if set(roles.values()) != {"none"})
-    return _Layout(fields, unread, shared, *whole_objects(table))
+    return _Layout(
+        fields, unread, shared, frozenset(filter(table.is_opened, table.paths)), *whole_objects(table)
+    )
 
 
 _WHOLES = (

@@ -365,3 +365,123 @@ def test_the_advice_for_no_verdict_follows_from_what_stopped_the_check(check):
     renamed = events(("write", 1), ("write", 2)) + timed_out(("time limit", 1)).replace("info", "fail")
     code, said = check(renamed, options="--model register")
     assert (code, "time limit" in said, "may help" in said) == (2, True, False)
+
+
+def positional(op, arg1=0, arg2=0, result=0):
+    return {"op": op, "arg1": arg1, "arg2": arg2, "result": result}
+
+
+@pytest.mark.parametrize(("read", "code"), [(6, 0), (5, 1), (0, 1)])
+def test_the_first_argument_is_what_a_cas_expects_and_what_a_write_stores(check, read, code):
+    log = whole(positional("write", 5), positional("cas", 5, 6), positional("read", result=read))
+    assert "--map expected=FIELD" in check(log)[1]
+    assert check(log, options="--map expected=arg1")[0] == code
+
+
+def test_the_condition_of_a_write_is_not_taken_for_its_value(check):
+    log = whole(
+        {"op": "write", "old": 1, "blob": 5},
+        {"op": "read", "result": 5},
+        {"op": "cas", "old": 5, "blob": 6},
+        {"op": "read", "result": 6},
+    )
+    assert check(log, options="--map expected=old")[0] == 0
+
+
+def test_a_failed_cas_is_told_as_the_log_has_it(check):
+    log = whole(
+        {"op": "put", "value": "a"},
+        {"op": "put", "value": "b"},
+        {"op": "cas", "expected": "q", "value": "r", "swapped": False, "output": "a"},
+        {"op": "get", "output": "b"},
+    )
+    code, said = check(log, options="--map previous=output")
+    assert code == 1
+    assert 'cas "q" -> "r" that found "a"' in said
+    assert '"a" -> "a"' not in said
+
+
+def calls(*pairs):
+    return "".join(
+        f"{json.dumps({'action': action, 'proc': 1, 'data': data})}\n"
+        for pair in pairs
+        for action, data in zip(("call", "return"), pair, strict=True)
+    )
+
+
+@pytest.mark.parametrize(("balances", "code"), [([5, 15], 0), ([10, 10], 1)])
+def test_a_flag_that_is_false_in_all_reads_of_a_bank_is_asked_about(check, balances, code):
+    read = {"Op": "read", "From": 0, "To": 0, "Amount": 0}
+    log = calls(
+        (read, {"Balances": [10, 10], "Ok": False}),
+        ({"Op": "transfer", "From": 0, "To": 1, "Amount": 5}, {"Balances": None, "Ok": True}),
+        (read, {"Balances": balances, "Ok": False}),
+    )
+    assert "--rename read:Ok:false=ok" in check(log)[1]
+    assert check(log, options="--rename read:Ok:false=ok --initial [10,10]")[0] == code
+
+
+def test_a_line_that_is_no_operation_can_be_skipped_with_its_fields(check):
+    operations = calls(
+        ({"Op": "write", "Value": 4}, {"Value": 0}), ({"Op": "read", "Value": 0}, {"Value": 4})
+    )
+    log = f'{{"action": "dump", "proc": 0, "data": 0}}\n{operations}'
+    assert "--rename dump=skip" in check(log)[1]
+    code, said = check(log, options="--rename dump=skip")
+    assert (code, "not checked" in said) == (0, False)
+
+
+def test_ignoring_a_field_as_advised_keeps_the_fields_inside_it(check):
+    log = calls(({"Op": "write", "Value": 4}, "amber"), ({"Op": "read", "Value": 0}, {"Value": 4}))
+    advised = re.search(r"--ignore \S+", check(log)[1])[0]
+    assert check(log, options=advised)[0] == 0
+
+
+def enums(*operations):
+    return whole(
+        *({"op": {name: {"key": "x", **fields}}, "result": result} for name, fields, result in operations)
+    )
+
+
+@pytest.mark.parametrize("failure", ["Timeout", {"Err": "no leader"}])
+@pytest.mark.parametrize(("read", "code"), [(3, 0), (1, 1), (4, 1)])
+def test_a_result_that_is_a_word_or_an_object_is_read_as_an_enum(check, failure, read, code):
+    log = enums(
+        ("Write", {"value": 1}, "Ok"),
+        ("Read", {}, {"Value": 1}),
+        ("Cas", {"from": 1, "to": 3}, "Ok"),
+        ("Cas", {"from": 1, "to": 4}, "CasFailed"),
+        ("Read", {}, "Timeout"),
+        ("Read", {}, failure),
+        ("Write", {"value": 9}, failure),
+        ("Read", {}, {"Value": read}),
+    )
+    assert check(log)[0] == code
+
+
+def test_what_a_variant_of_an_enum_holds_is_asked_about(check):
+    log = enums(
+        ("Write", {"value": 1}, "Ok"),
+        ("Cas", {"from": 2, "to": 4}, {"CasFailed": {"actual": 1}}),
+        ("Read", {}, {"Value": 1}),
+    )
+    assert "--map previous=actual" in check(log)[1]
+    assert check(log, options="--map previous=actual")[0] == 0
+
+
+@pytest.mark.parametrize("options", ["", "--format csv"])
+def test_a_table_without_a_header_is_refused_as_such(check, options):
+    rows = "1,put,x,1000,req,1\n1,put,x,1003,resp,1\n"
+    assert "its header is missing" in check(rows, options=options, name="log.txt")[1]
+    assert "not recognised" in check("Dear reader, this is, alas, prose.\n", name="log.txt")[1]
+
+
+def test_a_delete_without_found_is_asked_about_if_it_may_have_missed_a_value(check):
+    put = {"op": "put", "value": 1}
+    get = {"op": "get", "value": 1, "found": True}
+    missed = {"op": "delete"}
+    hit = {"op": "delete", "found": True}
+    code, said = check(whole(put, get, missed, {"op": "get"}, put, hit))
+    assert (code, "--rename delete:found:=absent" in said) == (2, True)
+    assert check(whole(put, get, missed, put, hit), options="--rename delete:found:=absent")[0] == 1
+    assert check(whole(put, get, hit, missed, {"op": "get"}))[0] == 0

@@ -12,6 +12,8 @@ from collections.abc import Mapping
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Protocol
 
+from splitbrain.histories.history import as_logged
+
 from ...isolation.levels import REGISTERS
 from ...result import Violation
 from ...values import same, show
@@ -203,7 +205,7 @@ class WitnessEvidence:
         return refutation.core[0] if refutation.rule in unexplained else None
 
     def _operation(self, number: int) -> dict[str, Any]:
-        operation = self._operations[number]
+        operation = as_logged(self._operations[number])
         crashed = number in self._crashed
         observed_fail = operation.status == "fail"
         result = operation.result

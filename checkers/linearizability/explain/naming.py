@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.history import FAIL as FAILED
 from splitbrain.histories.history import History, Operation
+from splitbrain.histories.keys import UnequalCas
 
 from ...values import freeze, listed, micro_operations, name_of_key, same, show
 from ..calls import NONE, Kinds
@@ -172,7 +173,10 @@ class Names:
         description = self.data_type.model.describe(self.call(number))
         if description is not None:
             return description
-        words = self._words(operation, self.call(number), number)
+        if isinstance(operation.value, UnequalCas):
+            words = [" -> ".join(map(show, operation.value.asked)), f"that found {show(operation.value[0])}"]
+        else:
+            words = self._words(operation, self.call(number), number)
         if self._key_named or operation.key is None:
             return " ".join([operation.f, *words])
         of_key = f"{operation.f} {name_of_key(operation.key)}"

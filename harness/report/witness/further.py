@@ -37,7 +37,7 @@ from splitbrain.checkers.values import freeze, show
 from splitbrain.histories.dialects.vocabulary import ADDRESS
 from splitbrain.histories.directories import files_of
 from splitbrain.histories.errors import HistoryError
-from splitbrain.histories.history import INFO, OK
+from splitbrain.histories.history import INFO, OK, as_logged
 
 from ..documents import typed
 from ..documents.evidence import StoredViolation
@@ -99,6 +99,7 @@ def _at(history: History, position: int) -> Operation:
 
 
 def _row(history: History, operation: Operation, says: str) -> StepRow:
+    operation = as_logged(operation)
     fields = {name: getattr(operation, name) for name in ("f", "value", "result", "status", "applied")}
     who = ", ".join(filter(None, [time_text(history, operation.time), operation.by, operation.place]))
     return StepRow(label_of(fields), printable(who), printable(says), operation.invoke)
