@@ -17,6 +17,7 @@ from __future__ import annotations
 import math
 import sys
 import time
+from contextlib import contextmanager
 from itertools import chain
 from operator import le
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -31,6 +32,12 @@ GRACE_SECONDS = 0.3
 """The processor time allowed for finding a witness after the check's time has run out.
 
 A limit on the number of calls would not be enough, since one step of a model may be slow.
+"""
+FOLLOW_UP_SECONDS, FOLLOW_UP_FACTOR, FOLLOW_UP_SECONDS_PER_OPERATION = 8.0, 2.0, 1e-4
+"""The limit on all that follows a proved violation: its witness, other interpretations, remarks and story.
+
+It is 8 s, plus twice the time of the proof, plus 0.1 ms per operation. This is processor time, so that a busy
+machine reaches the same verdict. The check's own limits end it too.
 """
 _CLOCK_EVERY = 256
 _MEMORY_CHECK_SECONDS = 0.01
@@ -121,6 +128,8 @@ class Budget:
         """
         self.spent = 0
         """The number of search states visited so far."""
+        self.followed_up = 0.0
+        """The processor time that has been used under `follow_up`, in seconds."""
         self._configurations = configurations
         self._most = sys.maxsize if configurations is None else configurations
         self._memory_due = -math.inf
@@ -216,6 +225,20 @@ class Budget:
             share._deadline = self._deadline
         return share
 
+    @contextmanager
+    def follow_up(self, seconds: float) -> Iterator[Budget]:
+        """Give a step after a verdict `seconds` of processor time, unless this budget ends sooner."""
+
+        def clock() -> float:
+            return math.inf if self.ended else time.process_time()
+
+        began = time.process_time()
+        share = Budget(max(0.0, seconds), self.max_memory_mb, clock)
+        try:
+            yield share
+        finally:
+            self.followed_up += time.process_time() - began
+
     def absorb(self, share: Budget) -> bool:
         """Add the work done under `share`, a smaller budget made from this one, to this budget's count.
 
@@ -224,6 +247,11 @@ class Budget:
         self.spent += share.spent
         self._memory_due = min(self._memory_due, share._memory_due)
         return self.ended
+
+
+def follow_up_seconds(check_seconds: float, operations: int) -> float:
+    """Return the processor time for all that follows a check which took `check_seconds`."""
+    return FOLLOW_UP_SECONDS + FOLLOW_UP_FACTOR * check_seconds + FOLLOW_UP_SECONDS_PER_OPERATION * operations
 
 
 def with_grace(budget: Budget) -> Budget:

@@ -58,9 +58,10 @@ class Fast(NamedTuple):
 SEARCHES: Mapping[str, str] = {
     "priced": f"{__package__}.search.lagrangian.pricing:decide",
     "depth-first": f"{__package__}.search.depth_first:decide",
+    "by-number": f"{__package__}.search.by_number:decide",
     "graph": f"{__package__}.search.plain_graph:decide",
 }
-"""The general searches that can be selected on their own."""
+"""The general searches that can be selected on their own; `by-number` only for a witness."""
 
 
 @cache

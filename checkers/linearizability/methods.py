@@ -12,6 +12,7 @@ With `--verbose` a verdict says what decided it, as in "valid by zones":
     optimistic                 A search for one legal order that assumes that most timeouts took effect soon
                                or never. It never refutes.
     priced                     Lagrangian relaxation, for histories with many timeouts.
+    by-number                  A search of a few operations that counts the timeouts, for a model of your own.
     single-key                 Transactions refuted by their operations on one key.
     notes, operations          A property's rules, applied to notes or to the history.
     exit status                Whether a node exited by itself.

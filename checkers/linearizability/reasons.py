@@ -14,6 +14,9 @@ from .outcome import KeyOutcome, Undecided
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+SEARCHES = ("configurations", "depth-first", "optimistic")
+"""The algorithms that go from one return to the next, and record how many they have passed."""
+
 
 def undecided(history: History, why: str, method: str, seconds: float) -> CheckResult:
     """Return the verdict for a history in which no key was examined."""
@@ -55,9 +58,13 @@ def _how_far(history: History, key: KeyOutcome) -> str:
     """Return a sentence on up to which operation an undecided key is known to be linearizable, or ""."""
     calls = key.calls
     by_return = sorted(range(len(calls.returns)), key=calls.returns.__getitem__)
-    if not 0 < key.passed < len(by_return) - calls.returns.count(FOREVER):
+    if key.passed >= len(by_return) - calls.returns.count(FOREVER):
         return ""
     stuck = history[calls.indices[by_return[key.passed]]]
+    if not key.passed:
+        is_searched = key.algorithm in SEARCHES
+        first = f"The search stopped at the first operation to return: {show_name(stuck.f)}"
+        return f"{first} ({stuck.by}, {stuck.place})." if is_searched else ""
     return (
         f"It is linearizable until {show_name(stuck.f)} ({stuck.by}, {stuck.place}) returns,"
         " which is as far as the search got."

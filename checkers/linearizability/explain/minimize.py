@@ -165,7 +165,7 @@ class Reduction:
 
     def _smallest(self, refutation: Refutation, algorithm: str) -> Witness:
         best = None
-        if refutation.within is not None and algorithm == "priced":
+        if refutation.within is not None and algorithm in ("priced", "by-number"):
             self._method = algorithm  # the walk has failed on this window
             best = self._of_window(refutation.within)
         best = best or self.data_type.witness(self, refutation, algorithm)

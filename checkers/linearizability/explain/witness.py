@@ -160,6 +160,7 @@ class Completion:
         refutation = witness.refutation
         if (
             refutation.prices is not None
+            or witness.algorithm == "by-number"  # its states are too many for prices
             or witness.calls.returns.count(FOREVER) <= MAX_UNPRICED_OPTIONAL_CALLS
         ):
             return witness

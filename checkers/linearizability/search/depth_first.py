@@ -45,6 +45,7 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
         reason = f"{exceeded} was reached"
     except MemoryError:
         reason = "the machine ran out of memory"
+    budget.progress.advance(calls.returns, search.furthest)
     return Undecided(
         f"{reason} when {search.furthest:,} of {len(search.stages.completed):,} completed operations"
         " had been ordered"

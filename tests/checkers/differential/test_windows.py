@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain.checkers.budget import Watch
-from splitbrain.checkers.linearizability import check
+from splitbrain.checkers.linearizability import check, scheduler
 from splitbrain.checkers.linearizability.calls import FOREVER
 from splitbrain.checkers.linearizability.explain import earliest
 from splitbrain.checkers.linearizability.fast import banks, counter_bounds, lost_values, shortfalls
@@ -42,7 +42,7 @@ def checked(name, history):
 
 def refuted_only_by(decide, name, seeds, monkeypatch):
     """Return the certificates that one algorithm leads to, after comparing each with the oracle."""
-    monkeypatch.setattr(check, "dispatch", SimpleNamespace(decide=decide))
+    monkeypatch.setattr(scheduler, "dispatch", SimpleNamespace(decide=decide))
     monkeypatch.setattr(earliest, "MAX_VISITED_CALLS", 0)  # it would ask the other algorithms
     proofs = []
     for history, is_valid in histories(name, seeds):

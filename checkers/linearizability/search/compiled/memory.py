@@ -1,9 +1,9 @@
 """The memory of the compiled search: columns of integers, and the slots of open calls.
 
-A call holds a slot from its invocation to its return; a crashed call keeps its slot to the end. Everything
-small is in one column, `core`, so that compiled functions pass few arguments. Three columns grow: the entries
-(the configurations of one stage), the front (the configurations that are alive, in the same fields) and the
-trail (the calls that were taken).
+A call holds a slot from its invocation to its return. A crashed call keeps its slot until every configuration
+has spent it. Everything small is in one column, `core`, so that compiled functions pass few arguments. Three
+columns grow: the entries (the configurations of one stage), the front (the configurations that are alive, in
+the same fields) and the trail (the calls that were taken).
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ if TYPE_CHECKING:
     from splitbrain.histories.columns import Column
 
 SLOTS = 62
-"""The limit on concurrently open completed calls, and on crashed calls in total: the bits of a word."""
+"""The limit on open completed calls, and on crashed calls that may still be taken: the bits of a word."""
+ALL_SLOTS = (1 << SLOTS) - 1
 NIL = -1
 OBSERVER, BLIND, OTHER = range(3)
 """Classes of kinds."""
@@ -125,15 +126,17 @@ def invoke(problem: Problem, core: Column) -> bool:
                 return False
             begin(problem, core, call, kind)
         elif kind != NIL:
+            if core[CRASHED] == ALL_SLOTS:
+                return False
             crash(core, call, kind)
         call += 1
-    core[INVOKED] = call
+        core[INVOKED] = call
     return True
 
 
 @part
 def crash(core: Column, call: int, kind: int) -> None:
-    """Give a crashed call a slot, which it keeps to the end."""
+    """Give a crashed call the lowest free slot."""
     rule = kind * RULE
     bit = (core[CRASHED] + 1) & ~core[CRASHED]
     slot = CRASHED_SLOTS + slot_of(bit) * SLOT
@@ -207,3 +210,22 @@ def holders(core: Column) -> list[int]:
     """Return the completed calls that are open."""
     opened = core[OPEN]
     return [core[slot * SLOT + HOLDER] for slot in range(SLOTS) if opened >> slot & 1]
+
+
+def release_spent(core: Column, front: Column) -> bool:
+    """Release the slots of the crashed calls that all configurations have spent; return whether any were.
+
+    No configuration can take such a call again, and it tells none from another. Call this between stages.
+    """
+    spent = core[CRASHED]
+    places = range(SPENT, core[FRONT] * ENTRY, ENTRY)
+    for place in places:
+        spent &= front[place]
+    for place in places:
+        front[place] &= ~spent
+    for slot in (CRASHED_SLOTS + number * SLOT for number in range(SLOTS) if core[CRASHED] >> number & 1):
+        core[slot + FIRST] &= ~spent
+        core[core[slot + KIND] * RULE + CRASHED_SAME] &= ~spent
+    core[CRASHED] &= ~spent
+    core[CRASHED_BLIND] &= ~spent
+    return spent != 0

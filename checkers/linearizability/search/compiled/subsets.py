@@ -14,6 +14,7 @@ from splitbrain.kernels.runtime import kernel, part
 from ....budget import BudgetExceeded
 from ...calls import FOREVER
 from .memory import (
+    ALL_SLOTS,
     CLASS,
     CRASHED,
     CRASHED_BLIND,
@@ -131,7 +132,7 @@ def _decide(
     if _choose(key, chosen, invoked, returned, end) > SLOTS:
         return WIDE, 0
     core[PHASE] = INVOKE
-    core[FREE] = (1 << SLOTS) - 1
+    core[FREE] = ALL_SLOTS
     core[FRONT] = 1
     core[INVOKED] = core[FRESH] = core[OPEN] = core[OPEN_BLIND] = core[CRASHED] = core[CRASHED_BLIND] = 0
     front[STATE] = state

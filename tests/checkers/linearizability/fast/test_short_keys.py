@@ -6,7 +6,7 @@ from itertools import count
 import pytest
 
 from splitbrain.checkers.budget import Budget
-from splitbrain.checkers.linearizability import check
+from splitbrain.checkers.linearizability import scheduler
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.fast import short_keys
 from splitbrain.checkers.linearizability.normalising import normalise
@@ -52,7 +52,7 @@ def test_batches_change_neither_verdict_nor_certificate(drawn, invalid, monkeypa
     valid, refuted = ([lines for lines, truth in drawn if truth == wanted] for wanted in (True, False))
     history = interleaved(valid[:500] + refuted[:invalid], random.Random(invalid))
     together = check_linearizable(history, CasRegister)
-    monkeypatch.setattr(check, "KEYS_PER_BATCH", 1000)
+    monkeypatch.setattr(scheduler, "KEYS_PER_BATCH", 1000)
     alone = check_linearizable(history, CasRegister)
     assert together.valid is (not invalid)
     assert (together.method, together.reason) == (alone.method, alone.reason)
