@@ -20,10 +20,12 @@ Our own runs mark each line with a `phase` and an `id`. Jepsen's log has only st
 from __future__ import annotations
 
 import re
+from functools import cache
+from itertools import compress
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from .builder import as_nanoseconds
-from .history import NO_TIME
+from .history import INFO, NO_TIME, History
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -112,6 +114,31 @@ def faults_of(nemesis: Sequence[Mapping[str, Any]], cluster: Collection[str] = (
     return sorted(faults, key=lambda fault: fault.begin.position)
 
 
+class Load(NamedTuple):
+    """The positions between which the clients of a history were at work."""
+
+    first: int
+    last: int
+
+    def came_before(self, fault: Fault) -> bool:
+        return self.last < fault.begin.position
+
+    def met(self, fault: Fault) -> bool:
+        """Return whether a fault met an operation. One that fell between two has met the later one.
+
+        That operation may see what the fault destroyed. A step of unknown effect may last beyond its lines.
+        """
+        was_over = fault.end is not None and not fault.is_step and fault.end.completed_position < self.first
+        return not was_over and not self.came_before(fault)
+
+
+def load_of(history: History) -> Load:
+    """Return when the clients of a history, which must have an operation, were at work."""
+    # An operation that never returned may be completed at the end of the file, long after the others.
+    answers = compress(history.complete, map(INFO.__ne__, history.status))
+    return Load(history.invoke[0], max(history.invoke[-1], max(answers, default=0)))
+
+
 def _time_of(line: Mapping[str, Any]) -> int | None:
     time = as_nanoseconds(line.get("time"))
     return None if time == NO_TIME else time
@@ -162,35 +189,39 @@ def _by_name(steps: Sequence[Step], cluster: Collection[str]) -> Iterator[Fault]
     on for n2.
     """
     names = {step.name for step in steps}
+    ended = _ended_by_each(names)
     of_network = {step.name for step in steps if _is_of_network(step)}
-    ambiguous = {name for name in names if _is_ambiguous(name, names)} - _with_opposites(of_network)
+    ambiguous = _ambiguous(ended) - _with_opposites(of_network)
     clear = names - ambiguous
     # Whichever of the two is the fault, `start-X` ends `kill-X`.
     remedies = clear | {name for name in ambiguous if _words(name)[0] == "start"}
-    lasting = {name for name in clear if _lasts(name, remedies)}
-    ended_by = {
-        name: [other for other in sorted(lasting) if name in remedies and ends(name, other)] for name in names
-    }
-    are_no_faults = {name for name in clear if _is_no_fault(name, clear)}
+    lasting = {name for name in clear if _lasts(name) and ended[name].isdisjoint(remedies)}
+    lasting |= clear & set[str]().union(*{ended[name] for name in remedies})
+    ended_by = {name: ended[name] if name in remedies else frozenset() for name in names}
+    are_no_faults = {name for name in clear if _is_no_fault(name) or not ended[name].isdisjoint(clear)}
     may_end_any = (names - lasting - are_no_faults) | (names & _remedies_of_anything(names))
     last_unclear = max((step.position for step in steps if step.name in may_end_any), default=-1)
-    endless = lasting.difference(*ended_by.values())
+    endless = lasting.difference(*set(ended_by.values()))
     is_any_in_doubt = False
-    on: dict[str, _On] = {name: {} for name in lasting}
+    pauses = {name for name in lasting if "pause" in _words(name)}
+    on: dict[str, _On] = {}  # it has no name whose faults have all ended
     for step in steps:
         name = step.name
         nodes = step.nodes(cluster)
-        is_remedy = any(on[other] for other in ended_by[name])
+        remedied = _among(ended_by[name], on)
+        is_remedy = bool(remedied)
         # A kill that names no nodes may have hit others than the paused ones.
-        paused = [other for other in on if nodes and _kills_what_is_paused(name, other)]
-        for other in (*ended_by[name], *paused):
+        paused = _among(pauses, on) if nodes and "kill" in _words(name) else []
+        for other in sorted({*remedied, *(each for each in paused if _kills_what_is_paused(name, each))}):
             yield from _end(step, nodes, on[other])
+            if not on[other]:
+                del on[other]
         is_in_doubt = name in endless and step.position < last_unclear
         is_any_in_doubt = is_any_in_doubt or is_in_doubt
         if is_in_doubt or (is_any_in_doubt and name in may_end_any) or (name in ambiguous and not is_remedy):
             yield Fault(step, step, nodes, is_step=True)
         elif not is_remedy and name in lasting:
-            on[name].setdefault(_Hit(tuple(nodes), _is_of_network(step)), []).append(step)
+            on.setdefault(name, {}).setdefault(_Hit(tuple(nodes), _is_of_network(step)), []).append(step)
         elif not is_remedy and name not in are_no_faults:
             yield Fault(step, step, nodes)
     for faults in on.values():
@@ -216,21 +247,59 @@ def _end(step: Step, nodes: Sequence[str], on: _On) -> Iterator[Fault]:
             on.setdefault(hit._replace(nodes=still_on), []).extend(begins)
 
 
-def _is_ambiguous(name: str, names: Collection[str]) -> bool:
-    """Return whether a step starts or stops something that may be a fault or a part of the system.
+def _among(names: Collection[str], others: Collection[str]) -> list[str]:
+    """Return the names that are in both of two sets, in the time that the smaller takes."""
+    fewer, more = sorted((names, others), key=len)
+    return [name for name in fewer if name in more]
 
-    The X of `stop-X` is a fault if it is another step's verb: `stop-truncate` ends `truncate`. And
-    `start-X` is a remedy in a history that kills X, and never stops it.
+
+def _ended_by_each(names: Collection[str]) -> dict[str, frozenset[str]]:
+    """Return for the name of each step the names of the faults that it `ends`.
+
+    A history may have thousands of names, so a step is compared only with those that share a word with it.
     """
-    verb, *subject = _words(name)
-    if (
-        verb == "start"
-        and not _with_opposites([name]) <= set(names)
-        and any(ends(name, each) for each in names)
-    ):
-        return False
-    known = HARMS | OF_PROCESSES | {_words(other)[0] for other in names}
-    return verb in ("start", "stop") and bool(subject) and known.isdisjoint(subject)
+    having: dict[str, list[str]] = {}
+    for name in names:
+        for word in set(_words(name)):
+            having.setdefault(word, []).append(name)
+
+    def with_all(words: Collection[str]) -> list[str]:
+        return min((having.get(word, []) for word in words), key=len)
+
+    @cache
+    def ended_by(step: str) -> frozenset[str]:
+        verb, *subject = words = _words(step)
+        candidates = set[str]()
+        if verb in ("stop", "reset"):
+            candidates.update(with_all(subject) if subject else names)
+        for remedy in ENDED_BY.keys() & words:
+            own = set(words) - {remedy} - OF_PROCESSES
+            candidates.update(with_all(own) if own and remedy != "heal" else names)
+        return frozenset(name for name in candidates if ends(step, name))
+
+    def is_only_heal(step: str) -> bool:
+        harms = {"stop", *ENDED_BY["heal"]}
+        return {*ENDED_BY, *harms}.intersection(_words(step)) == {"heal"}
+
+    return {name: ended_by("heal" if is_only_heal(name) else name) for name in names}
+
+
+def _ambiguous(ended: Mapping[str, Collection[str]]) -> set[str]:
+    """Return the steps that start or stop something that may be a fault or a part of the system.
+
+    `ended` has the faults that each step of the history ends. The X of `stop-X` is a fault if it is another
+    step's verb: `stop-truncate` ends `truncate`. And `start-X` is a remedy in a history that kills X, and
+    never stops it.
+    """
+    known = HARMS | OF_PROCESSES | {_words(name)[0] for name in ended}
+
+    def is_ambiguous(name: str) -> bool:
+        verb, *subject = _words(name)
+        if verb == "start" and ended[name] and not _with_opposites([name]) <= ended.keys():
+            return False
+        return verb in ("start", "stop") and bool(subject) and known.isdisjoint(subject)
+
+    return set(filter(is_ambiguous, ended))
 
 
 def _with_opposites(names: Collection[str]) -> set[str]:
@@ -259,22 +328,20 @@ def _is_of_network(step: Step) -> bool:
     return bool(re.search(r"partition|isolate|split|Cut off", f"{step.name} {step.values[-1]}"))
 
 
-def _lasts(name: str, names: Collection[str]) -> bool:
-    """Return whether a step begins a fault that stays on. `names` are those of all steps of the history."""
-    if any(ends(other, name) for other in names):
-        return True
+def _lasts(name: str) -> bool:
+    """Return whether the name of a step alone says that it begins a fault that stays on."""
     words = _words(name)
-    return (words[0] == "stop" or not LASTING.isdisjoint(words)) and not _is_no_fault(name, names)
+    return (words[0] == "stop" or not LASTING.isdisjoint(words)) and not _is_no_fault(name)
 
 
-def _is_no_fault(name: str, names: Collection[str]) -> bool:
-    """Return whether a step only looks at the system, or only ends faults, even if none is on."""
+def _is_no_fault(name: str) -> bool:
+    """Return whether the name of a step alone says that it only looks at the system, or only ends faults."""
     words = _words(name)
     is_remedy = not {"resume", "unpause", "heal", "reset"}.isdisjoint(words)
     is_stop = words[0] == "stop" and OF_PROCESSES.isdisjoint(words)
     is_start_of_nodes = words[0] == "start" and not OF_PROCESSES.isdisjoint(words)
     is_check = words[0] == "check"
-    return is_check or is_remedy or is_stop or is_start_of_nodes or any(ends(name, other) for other in names)
+    return is_check or is_remedy or is_stop or is_start_of_nodes
 
 
 def _words(name: str) -> list[str]:

@@ -25,7 +25,7 @@ from splitbrain.histories.columns import column
 from splitbrain.histories.dialects.quoting import native_lines, quoted
 from splitbrain.histories.directories import files_of
 from splitbrain.histories.history import LAST
-from splitbrain.histories.nemesis import faults_of
+from splitbrain.histories.nemesis import faults_of, load_of
 from splitbrain.histories.nodes import named_nodes
 from splitbrain.histories.readers.times import in_nanoseconds
 
@@ -34,6 +34,7 @@ from ..judging.context import context_of, cut_in_words
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from splitbrain.checkers.budget import Budget
     from splitbrain.histories import History
     from splitbrain.histories.jepsen_cluster import Cluster
 
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
 
 DERIVED = "The history names no nodes, so they are derived from the process numbers, as Jepsen assigns them."
 DATED = "The times are those at which jepsen.log has the operations."
+NOT_COMPARED = "The time or memory ran out before the rest of the history was searched for the same symptom."
 _GRUDGE = re.compile(r'[":]([\w.-]+)"? (?:#\{|[\[(])([^})\]]*)')
 _FIELD = re.compile(r", :([\w?-]+) ")
 USUAL_FIELDS = frozenset({"index", "time", "type", "process", "f", "value", "key"})
@@ -81,10 +83,11 @@ def _cluster(path: Path, its_format: str) -> Cluster | None:
     return cluster_of(path) or (cluster_in_log(path) if its_format == "jepsen-log" else None)
 
 
-def placed(verdict: Verdict) -> Verdict:
+def placed(verdict: Verdict, budget: Budget | None = None) -> Verdict:
     """Return the verdict on a file with the nodes, times and faults of its violations added as context.
 
-    A verdict that has no violation, or that already has a context, is returned unchanged.
+    A verdict that has no violation, or that already has a context, is returned unchanged. If `budget` is used
+    up, what takes a pass over the whole history is left out, and a remark says so.
     """
     if verdict.context is not None or verdict.history is None or not verdict.violations:
         return verdict
@@ -111,14 +114,16 @@ def placed(verdict: Verdict) -> Verdict:
         return replace(verdict, context=context)
     from ..judging.symptoms import with_symptoms
 
-    is_register = verdict.model in REGISTERS
-    in_common = _in_common(history, faults, cluster if are_derived else None) if is_register else ""
+    is_late = budget is not None and budget.ended
+    in_common = NOT_COMPARED if is_late else ""
+    if verdict.model in REGISTERS and not is_late:
+        in_common = _in_common(history, faults, cluster if are_derived else None)
     context |= {
         "logs": [[node, str(path)] for node, path in cluster.logs()],
         "wall_clock": _wall_clock(history, cluster),
         "remarks": [in_common, DERIVED * are_derived, DATED * file.is_dated],
     }
-    checks = [with_symptoms(check, verdict.history) for check in verdict.checks]
+    checks = [check if is_late else with_symptoms(check, verdict.history) for check in verdict.checks]
     return replace(verdict, context=context, checks=checks)
 
 
@@ -188,6 +193,7 @@ def _wall_clock(history: History, cluster: Cluster) -> float | None:
 def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:
     """Yield the faults of the nemesis. A fault may hold until the step that ends it has completed."""
     origin = origin_of(history)
+    load = load_of(history)
     for fault in faults_of(history.nemesis, nodes):
         if fault.begin.time is None:
             continue
@@ -203,6 +209,7 @@ def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:
             "began": (fault.begin.time - origin) / SECOND,
             "ended": None if ended is None else (ended - origin) / SECOND,
             **({"is_step": True} if fault.is_step else {}),
+            **({} if load.met(fault) else {"met_operations": False}),
         }
 
 

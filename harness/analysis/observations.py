@@ -257,3 +257,22 @@ def error_of_every_write(history: History) -> str:
     functions = listed(sorted({history.functions[history.f[index]] for index in writes}), "or")
     how_many = "Each" if count == len(writes) else f"{count:,} of the {len(writes):,}"
     return f"No {functions} succeeded. {how_many} ended with the error {error}."
+
+
+def faults_after_load(history: History) -> list[str]:
+    """Return a remark on the faults that began after the last operation, and so have tested nothing."""
+    from splitbrain.histories.nemesis import faults_of, load_of
+
+    faults = faults_of(history.nemesis)
+    after = list(filter(load_of(history).came_before, faults)) if history else []
+    if not after:
+        return []
+    # A fault that ends node by node is listed once for each part.
+    late, total = (len({fault.begin.position for fault in some}) for some in (after, faults))
+    noun = "nemesis step" if any(fault.is_step for fault in after) else "fault"
+    if late < total:
+        subject = f"{late:,} of the {total:,} {noun}s"
+    else:
+        subject = f"All {late:,} {noun}s" if late > 1 else f"The only {noun}"
+    they = "they" if late > 1 else "it"
+    return [Caveat(f"{subject} began after the last operation, so {they} tested nothing.")]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.models.base import WorkloadModel
-from splitbrain.checkers.models.variants import history_for, to_decide
+from splitbrain.checkers.models.variants import history_for, is_users, to_decide
 from splitbrain.histories.errors import TIED, MemoryLimitError, OuterFields
 from splitbrain.histories.history import OK
 
@@ -20,7 +20,7 @@ from ..store.recognise import is_run, is_sql_witness
 from ..verdict import Cause, Verdict, conclude, failed
 from .deciding import HistoryToDecide, answering_for, choose_model, decide
 from .interpretations import hidden_violations
-from .interpretations.engine import reconsider
+from .interpretations.engine import reconsider, share_of
 from .loading import (
     HistorySource,
     interpreted,
@@ -33,6 +33,7 @@ from .observations import (
     echoed_results,
     error_of_every_write,
     error_of_most,
+    faults_after_load,
     remark_on_failed_end,
     remark_on_failed_kinds,
     require_observations,
@@ -57,6 +58,7 @@ MORE_TIME = (
 )
 MORE_MEMORY = "More --max-memory may help."
 NO_SUCCESS = "Check that completed operations have the type ok, and not fail or info."
+UNVERIFIABLE = "`splitbrain verify` can't confirm this violation, since it has only the built-in models."
 EMPTY_STRINGS = 'Keys without a value were read as "", so every key was taken to begin as the empty string.'
 STATED_INITIAL = "The initial value is the one that the file states. --initial overrides it."
 EMPTY_IS_NULL = 'No write has the value "", so a read of "" was taken to have found no value.'
@@ -89,11 +91,21 @@ def check_source(
             # Below a violation, only the last remarks are shown.
             in_order = (*remarks, *verdict.remarks) if verdict.valid else (*verdict.remarks, *remarks)
             verdict = replace(verdict, remarks=in_order)
-    if verdict.violations and history.nemesis:
-        from .file_context import placed
-
-        verdict = placed(verdict)
+    if history.nemesis:
+        verdict = _with_faults(verdict, history, budget)
     return verdict if path is None else replace(verdict, file=str(path))
+
+
+def _with_faults(verdict: Verdict, history: History, budget: Budget) -> Verdict:
+    """Add a remark on the faults that came too late, and tell a violation's story with the others."""
+    # It goes first, since only the last remarks are shown below a violation.
+    verdict = replace(verdict, remarks=(*faults_after_load(history), *verdict.remarks))
+    if not verdict.violations:
+        return verdict
+    from .file_context import placed
+
+    with share_of(budget, next(check for check in verdict.checks if check.valid is False)) as share:
+        return placed(verdict, share)
 
 
 def _check_history(history: History, options: CheckOptions, budget: Budget, *, of_run: bool) -> Verdict:
@@ -140,6 +152,8 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
             "the model got arguments and results as the file has them; if it expects them as built-in "
             "models get them, set `takes_conventions = True` in it"
         )
+    if result.valid is False and result.certificate is not None and is_users(model):
+        remarks.insert(0, UNVERIFIABLE)
     sensitivity = None
     if options.sensitivity and result.valid is True:
         from ..support.internal_errors import OptionalSteps
@@ -178,7 +192,7 @@ def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> Chec
     elif result.valid is False and not of_run:
         from .interpretations import false_violations
 
-        result, new_remarks = reconsider(result, case, false_violations.in_a_file)
+        result, new_remarks = false_violations.reconsidered(result, case)
     if result.valid is True:
         new_remarks += unjudged_results(history, to_decide(model)).values()
         new_remarks += echoed_results(history) if is_built_in(type(model)) else []

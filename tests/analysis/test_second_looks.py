@@ -6,7 +6,9 @@ from dataclasses import replace
 import pytest
 
 import splitbrain
-from splitbrain.analysis.interpretations import engine
+from splitbrain.analysis.interpretations import engine, values
+from splitbrain.checkers import budget
+from splitbrain.checkers.budget import BudgetExceeded
 
 
 def in_turn(*operations):
@@ -186,3 +188,65 @@ def test_values_seem_not_to_be_logged_only_if_no_written_one_is_read(first_read,
     first = [write(0, first_read), read(1, first_read)]
     rest = [each for number in range(12) for each in (write(0, f"w{number}"), read(1, f"r{number}"))]
     assert splitbrain.check(in_turn(*first, *rest)).valid == expected
+
+
+def test_a_question_that_there_was_no_time_for_is_named(monkeypatch):
+    def out_of_time(_case):
+        raise BudgetExceeded("the time limit")
+
+    monkeypatch.setattr(engine, "decide", out_of_time)
+    verdict = splitbrain.check(in_turn(write(1, 83), read(0, "83")))
+    assert verdict.valid is False
+    assert "may be valid if strings of digits are read as numbers (--numbers text)" in verdict.remarks[-1]
+
+
+SILENT_READ = [
+    {"client": 0, "op": "put", "value": 1, "start": 1, "end": 2},
+    {"client": 0, "op": "get", "value": 1, "start": 3, "end": 4},
+    {"client": 0, "op": "get", "start": 5, "end": 6},
+]
+
+
+def test_so_is_a_question_about_a_field(monkeypatch):
+    assert "--rename get:value:=info" in splitbrain.check(SILENT_READ).reason
+    monkeypatch.setattr(budget, "FOLLOW_UP_SECONDS", -1)
+    verdict = splitbrain.check(SILENT_READ)
+    assert verdict.valid is False
+    assert "(--rename get:value:=info)" in verdict.remarks[-1]
+
+
+def test_an_answer_that_was_tried_but_not_decided_is_named(monkeypatch):
+    decide = engine.decide
+    monkeypatch.setattr(
+        engine, "decide", lambda case: replace(decide(case), valid="unknown", cause="not-decided")
+    )
+    assert "(--rename get:value:=info)" in splitbrain.check(SILENT_READ).remarks[-1]
+
+
+def test_all_that_follows_a_violation_shares_one_limit(monkeypatch):
+    now = [0.0]
+    decide = engine.decide
+
+    def slowly(case):
+        result = decide(case)
+        now[0] += budget.FOLLOW_UP_SECONDS + 1
+        return result
+
+    monkeypatch.setattr(time, "process_time", lambda: now[0])
+    monkeypatch.setattr(engine, "decide", slowly)
+    lines = in_turn(read(0, 0), write(1, 1), write(1, 2), read(0, 1))
+    verdict = splitbrain.check(lines, numbers="text")
+    assert verdict.valid is False
+    assert "ran out before it was known whether the verdict rests on --numbers text" in verdict.remarks[-1]
+
+
+def test_the_pieces_of_a_long_key_are_not_compared_with_each_read():
+    class Text(str):
+        __slots__ = ()
+
+        def startswith(self, _pieces):
+            raise AssertionError("this takes time for each piece")
+
+    lines = in_turn((0, "append", "ab", "ab"), (0, "append", "c", "c"), (0, "get", None, Text("abc")))
+    assert values.null_word(splitbrain.load_history(lines)) is None
+    assert values.null_word(splitbrain.load_history(lines + in_turn((0, "get", None, "abx")))) == "abx"

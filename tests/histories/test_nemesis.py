@@ -2,6 +2,7 @@
 
 import pytest
 
+from splitbrain.histories import nemesis
 from splitbrain.histories.nemesis import faults_of
 
 ISOLATED = ["isolated", {"n1": ["n2"], "n2": ["n1"]}]
@@ -111,3 +112,15 @@ def test_a_killed_process_is_no_longer_paused():
     steps = [("pause", ["n1", "n2"]), ("kill", ["n2"]), ("start", ["n2"]), ("resume", None)]
     assert spans(*steps) == [("pause", ["n2"], 0, 1), ("pause", ["n1"], 0, 3), ("kill", ["n2"], 1, 2)]
     assert spans(("pause-pd", ["n1"]), ("kill-tikv", ["n1"]))[0] == ("pause-pd", ["n1"], 0, None)
+
+
+@pytest.mark.parametrize(
+    ("fault", "remedy"), [("start-partition", "stop-partition"), ("kill", "start"), ("split", "heal")]
+)
+def test_many_names_of_steps_are_not_compared_pair_by_pair(fault, remedy, monkeypatch):
+    compared = []
+    ends = nemesis.ends
+    monkeypatch.setattr(nemesis, "ends", lambda *names: compared.append(names) or ends(*names))
+    faults = spans(*((f"{name}-{number}", None) for number in range(100) for name in (fault, remedy)))
+    assert [fault[2] for fault in faults if fault[3] != NO_SPAN] == list(range(0, 200, 2))
+    assert len(compared) <= 400

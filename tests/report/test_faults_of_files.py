@@ -100,7 +100,7 @@ def test_steps_without_a_span_are_named_on_both_sides_of_the_violation(tmp_path)
     verdict = splitbrain.check(tmp_path / "a.edn")
     said = " ".join(str(verdict).split())
     assert "after the step stop-master (n1) at 1.000 s, and before the step start-master (n1) at 20" in said
-    assert "under 2 nemesis steps" in said
+    assert "under 1 nemesis step" in said  # the second came after the last operation
     assert story_of(verdict.to_json()).lines()[0].endswith("** the step stop-master (n1)")
 
 
@@ -138,3 +138,28 @@ def test_an_event_at_an_infinite_time_has_no_time(tmp_path):
     lines = [line("csv", *each).replace("12000000000", "inf") for each in EVENTS]
     (tmp_path / "a.csv").write_text("\n".join([*HEADS["csv"], *lines, ""]))
     assert splitbrain.check(tmp_path / "a.csv").valid is False
+
+
+def said(events, tmp_path, capsys):
+    file = tmp_path / "test.jsonl"
+    file.write_text("".join(f"{line('jsonl', *each)}\n" for each in events))
+    main(["check", str(file)])
+    return " ".join(capsys.readouterr().out.split())
+
+
+def kill(second):
+    steps = [("kill", None), ("kill", "n2"), ("start", None), ("start", "n2")]
+    return [(second, "nemesis", "info", *step) for step in steps]
+
+
+def test_a_verdict_counts_only_the_faults_that_met_an_operation(tmp_path, capsys):
+    events = [*EVENTS[:8], *kill(12), *EVENTS[8:], *kill(20), *kill(30)]
+    text = said(events, tmp_path, capsys)
+    assert "under 2 faults (1 partition, 1 kill)" in text
+    assert "2 of the 5 faults began after the last operation" in text
+
+
+def test_a_pass_says_that_its_faults_came_after_the_load(tmp_path, capsys):
+    load = [*EVENTS[6:-1], (16, 1, "ok", "read", 2)]
+    assert "All 2 faults began after the last" in said([*load, *kill(20), *kill(30)], tmp_path, capsys)
+    assert "after the last" not in said([*load[:-1], *kill(15), load[-1]], tmp_path, capsys)

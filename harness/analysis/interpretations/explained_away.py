@@ -1,7 +1,7 @@
 """Finds the user's options that reverse a verdict, by removing a violation or by creating one.
 
 A user can paste a suggested option without checking that it is true of the log. So the file is checked again
-without the options, with the same time limit as for any other interpretation. The result is only a remark,
+without the options, within the time that other interpretations have left. The result is only a remark,
 and the verdict does not change.
 """
 
@@ -10,6 +10,7 @@ from __future__ import annotations
 import shlex
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.budget import BudgetExceeded
@@ -24,12 +25,13 @@ from ..loading import interpreted, names_in
 from .engine import share_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from splitbrain.checkers.budget import Budget
     from splitbrain.checkers.result import CheckResult
     from splitbrain.histories import History
 
+    from ..deciding import HistoryToDecide
     from ..options import CheckOptions
     from .fields import Prepare
 
@@ -50,17 +52,44 @@ def options_that_decide(
     first: CheckResult, as_read: History, options: CheckOptions, budget: Budget, prepare: Prepare
 ) -> list[str]:
     """Return remarks that name the options without which the verdict is the opposite."""
-    budget = share_of(budget, first)
+    given = [*_about_fields(options, has_log=as_read.log is not None), *_about_values(options)]
+    if not given:
+        return []
+    with share_of(budget, first) as share:
+        try:
+            return _deciding(given, first, partial(_reread, as_read, options, share, prepare))
+        except BudgetExceeded:
+            flags = " ".join(dict.fromkeys(option.flags for option in given))
+            return [f"The time or memory ran out before it was known whether the verdict rests on {flags}."]
+
+
+def _reread(
+    as_read: History, options: CheckOptions, budget: Budget, prepare: Prepare, dropped: Sequence[_Option]
+) -> HistoryToDecide:
+    """Return the history as it is read without the `dropped` options."""
+    budget.check()
+    fewer = _without(options, dropped)
+    history = as_read
+    if history.log is not None and names_in(fewer) != names_in(options):
+        history = history.log.with_names(names_in(fewer)).history()
+    return prepare(interpreted(history, fewer), fewer, budget)
+
+
+def _deciding(
+    given: Sequence[_Option], first: CheckResult, reread: Callable[[Sequence[_Option]], HistoryToDecide]
+) -> list[str]:
+    """Return the remarks on single options if any decides by itself, or else on all of them together.
+
+    Raises:
+        BudgetExceeded: the time ran out before the history was decided without all the options.
+    """
 
     def remarks_without(dropped: Sequence[_Option]) -> list[str]:
-        fewer = _without(options, dropped)
-        history = as_read
-        with suppress(HistoryError, UsageError, BudgetExceeded):
-            budget.check()
-            if history.log is not None and names_in(fewer) != names_in(options):
-                history = history.log.with_names(names_in(fewer)).history()
-            case = prepare(interpreted(history, fewer), fewer, budget)
+        with suppress(HistoryError, UsageError):
+            case = reread(dropped)
             result = decide(case)
+            if result.valid == "unknown":
+                case.budget.check()
             if first.valid is True and result.valid is False:
                 return _remarks(dropped, result, case.history)
             if first.valid is False and result.valid is True:
@@ -68,11 +97,11 @@ def options_that_decide(
                 return [f"This violation rests on {flags}. Without that, the history shows none."]
         return []
 
-    given = [*_about_fields(options, has_log=as_read.log is not None), *_about_values(options)]
-    of_all = remarks_without(given) if given else []
-    if not of_all or len(given) == 1:
-        return of_all
-    return [remark for each in given for remark in remarks_without([each])] or of_all
+    of_all = remarks_without(given)
+    if of_all and len(given) > 1:
+        with suppress(BudgetExceeded):
+            return [remark for each in given for remark in remarks_without([each])] or of_all
+    return of_all
 
 
 def _about_fields(options: CheckOptions, *, has_log: bool) -> Iterator[_Option]:

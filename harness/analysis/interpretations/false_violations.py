@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from dataclasses import replace
+from functools import partial
 from itertools import combinations
 from typing import TYPE_CHECKING
 
@@ -16,7 +17,7 @@ from splitbrain.checkers.models.variants import history_for
 from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import HistoryError
 
-from .engine import Alternative
+from .engine import Alternative, reconsider
 from .order import is_from_jepsen
 from .table import TABLE, Proposal, other_initial_state
 
@@ -39,8 +40,27 @@ TOTAL_QUEUE = (
 )
 
 
-def in_a_file(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
-    """Yield other interpretations that might make an invalid history from another tool valid."""
+def reconsidered(invalid: CheckResult, case: HistoryToDecide) -> tuple[CheckResult, list[str]]:
+    """Check an invalid history from another tool under its other interpretations, as `reconsider` does."""
+    found: list[Proposal] = []
+
+    def open_questions() -> str:
+        changes = [f"{each.words} ({each.flags})" for each in found if each.flags]
+        if not case.options.states_initial and _may_be_of_values(invalid):
+            changes.append("it began with another value (--initial)")
+        sentences = [f"The history may be valid if {', or if '.join(changes)}."] if changes else []
+        return " ".join([*sentences, *(f"{each.words} as above." for each in found if not each.flags)])
+
+    return reconsider(invalid, case, partial(in_a_file, found=found), open_questions)
+
+
+def in_a_file(
+    invalid: CheckResult, case: HistoryToDecide, found: list[Proposal] | None = None
+) -> Iterator[Alternative]:
+    """Yield other interpretations that might make an invalid history from another tool valid.
+
+    Each proposal for which the file has evidence is appended to `found`, before any is tried.
+    """
     history, model = case.history, case.model
     is_guessed = not case.options.states_model and not (history.tested and history.tested.model)
     # A field that was not understood is the likelier cause of a poor fit, and is asked about anyway.
@@ -49,18 +69,21 @@ def in_a_file(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternati
         yield Alternative(
             f"{misfit} To insist on it, use --model {model.name}. Otherwise name another, or your own."
         )
-    yield from of_the_table(invalid, case)
+    yield from of_the_table(invalid, case, found)
     if is_from_jepsen(history):
         yield from _of_jepsens_checkers(invalid, case)
 
 
-def of_the_table(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
+def of_the_table(
+    invalid: CheckResult, case: HistoryToDecide, found: list[Proposal] | None = None
+) -> Iterator[Alternative]:
     """Yield the interpretations from `table.py` that might make an invalid history valid.
 
     Every combination of the proposals that change the history comes first, the smallest combinations first.
     The proposals that can't be combined follow.
     """
-    proposals = list(_proposals(invalid, case))
+    proposals = [] if found is None else found
+    proposals.extend(_proposals(invalid, case))
     changes = [each for each in proposals if each.change is not None]
     for count in range(len(changes) + 1):
         for chosen in combinations(changes, count):
@@ -70,8 +93,8 @@ def of_the_table(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Altern
         yield Alternative(reason, proposal.cases)
         if proposal.shows_initial is None or not _may_be_of_values(invalid):
             continue
-        if found := other_initial_state(case._replace(history=proposal.shows_initial)):
-            yield Alternative(reason, [each._replace(initial=found[0]) for each in proposal.cases])
+        if shown := other_initial_state(case._replace(history=proposal.shows_initial)):
+            yield Alternative(reason, [each._replace(initial=shown[0]) for each in proposal.cases])
 
 
 def _proposals(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Proposal]:

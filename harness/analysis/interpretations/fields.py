@@ -77,8 +77,16 @@ def try_other_readings(
             return result, remarks
         advice = _advice(questions, ())
         return replace(result, reason=f"{result.reason} {advice}", offers=advice.offers), remarks
-    result, new_remarks = reconsider(result, case, partial(_other_readings, log, stated, prepare))
+    every_answer = [answer for question in questions for answer in question.alternatives]
+    source = partial(_other_readings, log, stated, prepare)
+    result, new_remarks = reconsider(result, case, source, lambda: _left_open(every_answer))
     return result, remarks + new_remarks
+
+
+def _left_open(answers: Sequence[Answer]) -> str:
+    """Return a sentence that names the answers which there was no time to try, each with its options."""
+    named = dict.fromkeys(f"{each.words} ({each.choice.flags})" for each in answers)
+    return f"The verdict may change if {', or if '.join(named)}."
 
 
 def open_questions(history: History, stated: CheckOptions, unchecked: Sequence[str] = ()) -> list[Question]:
@@ -144,6 +152,7 @@ def _other_readings(
     from .false_violations import of_the_table
 
     for answers in _combinations(log.questions, first):
+        case.budget.check()  # reading the log again can't be interrupted
         choice = Choice.of_all(each.choice for each in answers)
         try:
             alternative_log = log.choosing(choice)
@@ -159,6 +168,7 @@ def _other_readings(
                 f"{words} ({choice.flags})" if choice.fields and first.valid is False else "",
                 combines_with=of_the_table,
                 offers=advice.offers,
+                question=f"{words} ({choice.flags})" if len(answers) == 1 else "",
             )
 
 

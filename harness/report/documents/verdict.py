@@ -69,6 +69,8 @@ class StoredFault(Document, frozen=True, kw_only=True):
     took_effect: bool = True
     is_step: bool = False
     """Whether this is a single nemesis operation, of which it is not known what it began or ended."""
+    met_operations: bool = True
+    """False for a fault of a file that was over before the first operation, or began after the last."""
 
 
 class LateMessage(Document, frozen=True, kw_only=True):
