@@ -10,6 +10,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING, Any
 
+from .launch import error_text
 from .sessions import Caller, Session
 
 if TYPE_CHECKING:
@@ -69,16 +70,19 @@ class LeaderWatch:
         while True:
             asked = time.monotonic()
             try:
-                term = term_in(call(getattr(adapter, method), session.db()))
-            except BaseException:  # noqa: BLE001  a node that doesn't answer isn't known to lead
+                answer = call(getattr(adapter, method), session.db())
+                term = term_in(answer)
+                said = f"returned {answer}"
+            except BaseException as error:  # noqa: BLE001  a node that doesn't answer isn't known to lead
                 term = None
+                said = f"raised {error_text(error)}"
                 session.disconnect()
             self._compares_terms |= type(term) is int and adapter.one_leader_per_term is not False
             is_news, terms[node.name] = term != terms[node.name], term
             if is_news:
                 self.expect_election()
             if is_news or asked >= reported + POLL_SECONDS:
-                self._report({"leads": node.name, "term": term})
+                self._report({"leads": node.name, "term": term, "said": said})
                 reported = asked
             time.sleep(self._pause(time.monotonic() - asked))
 

@@ -9,10 +9,10 @@ import pytest
 
 from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
-from splitbrain.testing import Cluster, IdleStep
+from splitbrain.testing import Cluster, IdleStep, NeverHappened
 from splitbrain.testing.arguments import check_operation
 from tests.testing import redis_adapters
-from tests.testing.redis_adapters import Hesitant, Locking, Misspelt, OfTexts, One, Routed
+from tests.testing.redis_adapters import Hesitant, Locking, Misspelt, OfTexts, One, Pair, Routed
 
 pytestmark = pytest.mark.filterwarnings("error::splitbrain.testing.IdleStep")
 
@@ -193,3 +193,17 @@ def test_a_read_that_ends_with_an_error_is_sent_again():
         cluster.call("write", "x", 1)
         assert cluster.call("read", "x") == 1
     assert [line["type"] for line in cluster.history[2:]] == ["invoke", "info", "invoke", "ok"]
+
+
+@on_redis
+def test_a_wait_for_a_leader_tells_what_each_node_answered_and_never_says_valid(tmp_path):
+    with pytest.raises(NeverHappened) as raised, Cluster(Pair, directory=tmp_path) as cluster:
+        wait_for_another_leader(cluster)
+    text = "\n".join([str(raised.value), *raised.value.__notes__])
+    assert "n1: returned True\n  n2: returned None\n" in text
+    assert ("`ready`" in text, "violated no property" in text, "VALID" in text) == (True, True, False)
+
+
+def wait_for_another_leader(cluster):
+    cluster.call("add", "set", 1)
+    cluster.leader(other_than=cluster.leader(), within=1)

@@ -49,7 +49,7 @@ class Clients(Faults):
 
         With `at`, the client asks only that node, and tries again until its timeout if it is refused. Given
         several nodes, it knows only those, and asks the first one first. Without `at`, it is the system's
-        usual client, which goes from node to node. An adapter's client stays with one node, so it is given
+        usual client, which goes from node to node. If an adapter's client stays with one node, it is given
         one that no fault has hit, the leader if possible.
         """
         __tracebackhide__ = True
@@ -67,8 +67,8 @@ class Clients(Faults):
         for node in nodes:
             if node not in self.served:
                 raise UsageError(f"{node} takes no operations; clients ask {', '.join(self.served)}.")
-        if at is None and self._adapter_finds_the_leader:
-            nodes = self._leader_to_ask(must_succeed=must_succeed)
+        if at is None and must_succeed and self._adapter_finds_the_leader and self.system.leaders:
+            self.leader(self.served)  # during an election, its client might try a dead node and give up
         run = self._run
         operation = Operation(run.invoke(f, key, value, nodes, must_succeed=must_succeed), run.history)
         if is_adapter(self.system):
@@ -80,17 +80,6 @@ class Clients(Faults):
     @property
     def _adapter_finds_the_leader(self) -> bool:
         return issubclass(self.system, Servers) and self.system.finds_the_leader()
-
-    def _leader_to_ask(self, *, must_succeed: bool) -> tuple[str, ...]:
-        """Return the leader that an adapter's client should ask, as a tuple, or () if it may ask any node.
-
-        In a normal run, the adapter's client finds the leader itself. In a scenario it stays with one node,
-        so the node is chosen here.
-        """
-        __tracebackhide__ = True
-        if self.system.leaders and (must_succeed or set(self.leaders()) & set(self.served)):
-            return (self.leader(self.served),)
-        return ()
 
     def wait(self, operation: Operation) -> Operation:
         """Let time pass until an operation has ended in any way, and return it."""
@@ -118,14 +107,15 @@ class Clients(Faults):
         """Send an operation as `invoke` does, wait for its answer, and return the result.
 
         A cas that did not swap returns False. An adapter's read that ends with an error does no harm, so it
-        is sent again until the operation's time is up.
+        is sent again for as long as the system's `recovery`, or the operation's timeout if that is longer.
 
         Raises:
             NeverHappened: it did not succeed.
             UsageError: the test or the adapter has a mistake.
         """
         __tracebackhide__ = True
-        repeats_until = self.now + self._case.operation_timeout if self._may_repeat(f, value) else 0
+        patience = max(self._case.operation_timeout, self.system.recovery)
+        repeats_until = self.now + patience if self._may_repeat(f, value) else 0
         operation = self._call_once(f, key, value, at)
         while operation.outcome == "info" and self.now < repeats_until and not _why_not_tested(operation):
             self.run(REPEAT_SECONDS)

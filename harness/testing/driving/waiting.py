@@ -18,6 +18,7 @@ from ...replay.replay import MAX_CASE_SECONDS
 from ...simulation.driven_run import DrivenRun
 from ...support.durations import as_seconds
 from ..failures import NeverHappened
+from ..real.real_run import RealRun
 from .inspection import Inspection
 
 if TYPE_CHECKING:
@@ -31,6 +32,10 @@ WAIT_SECONDS = 10.0
 REAL_WAIT_SECONDS = 30.0
 RECENT_MESSAGES = 200
 """The error of a wait that timed out counts the message types among this many of the last messages."""
+NOT_FORMED = (
+    "If a node had not joined the cluster when the test began, give the adapter a method `ready` that fails "
+    "until it has."
+)
 
 
 class Waiting(Inspection):
@@ -83,9 +88,21 @@ class Waiting(Inspection):
             found[:] = [node for node in self.leaders(kind) if node in wanted]
             return bool(found)
 
-        self.run_until(has_found, within=within, what=f"a leader among {', '.join(wanted)}")
+        try:
+            self.run_until(has_found, within=within, what=f"a leader among {', '.join(wanted)}")
+        except NeverHappened as error:
+            raise NeverHappened("\n".join([str(error), *self._what_leads_answered()])) from None
         self._run.found_leader(kind or next(iter(self.system.leaders)), wanted, found[0])
         return found[0]
+
+    def _what_leads_answered(self) -> list[str]:
+        """Return lines with each server's last answer to the adapter's `leads`, or [] without an adapter."""
+        run = self._seen
+        answers = run.answers_of_leads() if isinstance(run, RealRun) else {}
+        if not answers:
+            return []
+        lines = [f"  {node}: {answers[node]}" for node in self.nodes if node in answers]
+        return ["The last call of the adapter's `leads`:", *lines, NOT_FORMED]
 
     @property
     def _default_timeout(self) -> float:

@@ -129,7 +129,9 @@ class RealEnding:
         __tracebackhide__ = True
         if self.kinds:
             raise self._violation() from error
-        error.add_note(f"The run violated no property of the system.\n{self._in_words()}")
+        # The test has failed, so a verdict that says VALID would mislead.
+        details = self._where_it_is() if self._verdict.valid is True else self._in_words()
+        error.add_note(f"The run violated no property of the system.\n{details}")
 
     def _violation(self) -> ViolationFound:
         text = self._in_words()
@@ -153,6 +155,10 @@ class RealEnding:
             return check_consistency(check.checker, self._resolved, steps, DEFAULT_TIMEOUT).valid is False
         times = [violation.evidence.get("time") for violation in check.violations]
         return not all(isinstance(time, int) and time >= ending.final for time in times)
+
+    def _where_it_is(self) -> str:
+        page, _ = write_report(self._folder)
+        return f"run:    {self._folder.path}\npage:   {page}"
 
     def _in_words(self) -> str:
         page, _ = write_report(self._folder)

@@ -33,7 +33,19 @@ from ...spec.scenario import EndStep, InvokeStep, LeaderStep
 from ...store.directory import RunDirectory
 from ...support.python import python_command
 from .patches import describe
-from .requests import Address, Answer, Begin, End, Finish, FreeThreads, Look, News, Order, Started
+from .requests import (
+    Address,
+    Answer,
+    AnswersOfLeads,
+    Begin,
+    End,
+    Finish,
+    FreeThreads,
+    Look,
+    News,
+    Order,
+    Started,
+)
 from .set_up import check_set_up
 
 if TYPE_CHECKING:
@@ -159,6 +171,10 @@ class RealRun:
 
     def leading(self) -> Mapping[str, tuple[str, ...]]:
         return self._look().leading
+
+    def answers_of_leads(self) -> Mapping[str, str]:
+        """Return what an adapter's method `leads` last did at each node, such as "returned None"."""
+        return self._ask(AnswersOfLeads()) or {}
 
     def free_threads(self, node: str | None) -> list[int]:
         return self._ask(FreeThreads(node)) or []

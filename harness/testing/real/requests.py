@@ -68,6 +68,10 @@ class Address(NamedTuple):
     node: str
 
 
+class AnswersOfLeads(NamedTuple):
+    """A request for what an adapter's method `leads` last did at each node."""
+
+
 class Finish(NamedTuple):
     """The request that a test sends after its last step, to have the run ended and judged.
 

@@ -29,11 +29,25 @@ from ...faults.lookup import find_fault
 from ...picklable import PicklableError
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
+from ...servers.clients import AdapterClients
 from ...spec.scenario import BeginStep, EndStep, InvokeStep, LastStep
 from .forwarding import forward
 from .patches import refuse_patches
 from .recording import Recording
-from .requests import Address, Answer, Begin, End, FaultNews, Finish, FreeThreads, Look, News, Order, Started
+from .requests import (
+    Address,
+    Answer,
+    AnswersOfLeads,
+    Begin,
+    End,
+    FaultNews,
+    Finish,
+    FreeThreads,
+    Look,
+    News,
+    Order,
+    Started,
+)
 
 if TYPE_CHECKING:
     from ...faults.base import Fault
@@ -130,7 +144,7 @@ class LiveSteps:
             except UsageError as error:
                 self._answer(number, refusal=str(error))
 
-    def _perform(self, request: Look | FreeThreads | Address | Begin | Step) -> Any:
+    def _perform(self, request: Look | FreeThreads | Address | AnswersOfLeads | Begin | Step) -> Any:
         stage = self._stage
         if isinstance(request, Look):
             return None
@@ -138,6 +152,9 @@ class LiveSteps:
             return stage.clients.free_threads(request.node)
         if isinstance(request, Address):
             return self._address(request.node)
+        if isinstance(request, AnswersOfLeads):
+            clients = stage.cluster.clients
+            return clients.answers_of_leads if isinstance(clients, AdapterClients) else {}
         if isinstance(request, Begin):
             self._begin(request)
             return None
