@@ -75,6 +75,10 @@ class UndecidedError(PicklableError):
     exit_code = UNKNOWN
 
 
+class UnusableHostsError(UsageError):
+    """Raised when some hosts can't be used, and trying again won't help."""
+
+
 class HostsAwayError(UndecidedError):
     """Raised when some hosts can't be used at the moment. `away` maps each such host to the reason."""
 

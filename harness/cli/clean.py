@@ -1,8 +1,9 @@
-"""`splitbrain clean`: undo what runs against a running system have left."""
+"""`splitbrain clean`: undo what runs against a running system have left, and remove abandoned hosts."""
 
 from __future__ import annotations
 
 import json
+import shlex
 from contextlib import nullcontext
 from dataclasses import asdict, dataclass, field
 
@@ -74,6 +75,8 @@ def clean(
 
     With SYSTEM and --at, also remove what dead runs of other machines have left at those endpoints. Data
     that is not provably ours is only listed.
+
+    Hosts of `splitbrain hosts create` are removed if they have crashed or their hosts file is gone.
     """
     if system is not None and (forget or not urls):
         raise UsageError("SYSTEM needs --at URL, and can't be combined with --forget.")
@@ -98,6 +101,8 @@ def clean(
                 _undo(record, report, is_here=is_here)
         finally:
             record.release()
+    if not forget:
+        _remove_abandoned_hosts(report)
     if system is not None:
         found = registry.find("systems", system)
         if not issubclass(found.value, Servers):
@@ -113,6 +118,20 @@ def clean(
     summary = "\n".join([*report.done, *report.kept, *report.left]) or "splitbrain has left nothing behind."
     emit(json.dumps(asdict(report)) if json_output else summary)
     return UNKNOWN if report.left else VALID
+
+
+def _remove_abandoned_hosts(report: _Report) -> None:
+    from ..backends.hosts.made.lasting import all_lasting_hosts
+
+    for hosts in all_lasting_hosts():
+        file = hosts.hosts_file
+        if hosts.is_up and file is not None:
+            command = shlex.join(["splitbrain", "hosts", "remove", str(file)])
+            report.kept.append(f"The hosts of {file} are still up; `{command}` removes them.")
+            continue
+        why = "their hosts file was gone" if hosts.is_up else "they were down"
+        hosts.remove()
+        report.done.append(f"Removed the hosts of {file or hosts.folder}, since {why}.")
 
 
 def _undo(record: UndoRecord, report: _Report, *, is_here: bool) -> None:

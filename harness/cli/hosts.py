@@ -1,4 +1,4 @@
-"""`splitbrain hosts`: see whether hosts can be used, and clean up what runs left there."""
+"""`splitbrain hosts`: make hosts, see whether they can be used, and clean up what runs left there."""
 
 from __future__ import annotations
 
@@ -15,10 +15,11 @@ from ..backends.hosts.admin import PlannedTest, Report, visit
 from ..backends.hosts.admin import check as check_hosts
 from ..backends.hosts.admin import clean as clean_hosts
 from ..backends.hosts.failures import refuse
+from ..backends.hosts.made.sshd_hosts import host_names
 from ..errors import VALID, UndecidedError, UsageError
-from ..report.hosts import hosts_document, render_hosts
+from ..report.hosts import hosts_document, render_hosts, render_made_hosts, usable_in_words
 from ..report.text import printable
-from .options import emit, json_option, names_option
+from .options import PATH, emit, json_option, names_option
 from .run import find_hosts
 from .run_flags import hosts_option, install_option, run_flag
 
@@ -32,13 +33,55 @@ CHECK_SECONDS = 20.0
 """Timeout of each step of connecting to a host, for `check`."""
 CLEAN_SECONDS = 20.0
 """The same timeout for `clean`."""
+MAX_MADE_HOSTS = 32
 
 host_option = names_option("--host", "named", "A host that ssh reaches without a password. Repeatable.")
+file_argument = click.argument("file", type=PATH, default="hosts")
 
 
 @click.group(no_args_is_help=False)
 def hosts() -> None:
-    """Check the hosts for a run, or clean up after one."""
+    """Make SSH hosts on this machine, check the hosts for a run, or clean up after one."""
+
+
+@hosts.command()
+@file_argument
+@click.option(
+    "--count", type=click.IntRange(1, MAX_MADE_HOSTS), default=3, metavar="N", help="How many hosts to make."
+)
+@click.option("--bare", is_flag=True, help="Give them only sshd and a few tools: no Python, and no server.")
+@json_option
+def create(file: Path, *, count: int, bare: bool, json_output: bool) -> int:
+    """Make SSH hosts on this machine, and list them in FILE for --hosts [default: hosts].
+
+    Each host has its own sshd, files, processes and network, and the programs that this machine has in /usr.
+    Only this machine reaches them, with a key that is made for them. They stay up until `splitbrain hosts
+    remove`, or until the machine restarts. This needs root.
+    """
+    from ..backends.hosts.made import lasting
+
+    made = lasting.create(file, count, bare=bare)
+    addresses = {name: str(made.network[number]) for number, name in enumerate(host_names(count), start=1)}
+    if json_output:
+        emit(json.dumps({"file": str(file), "config": str(made.config), "hosts": addresses}))
+    else:
+        emit(render_made_hosts(file, made.config, addresses))
+    return VALID
+
+
+@hosts.command()
+@file_argument
+@json_option
+def remove(file: Path, *, json_output: bool) -> int:
+    """Remove the hosts that `create` has made for FILE, with all their data [default: hosts].
+
+    FILE is deleted too, unless you have edited it.
+    """
+    from ..backends.hosts.made import lasting
+
+    lasting.hosts_of(file).remove()
+    emit(json.dumps({"removed": str(file)}) if json_output else f"Removed the hosts of {file}.")
+    return VALID
 
 
 @hosts.command()
@@ -112,7 +155,7 @@ def clean(named: tuple[str, ...], listed: Path | None, *, json_output: bool) -> 
     Use this command when that was not possible, for example because the host restarted.
     """
     task = partial(clean_hosts, patience=CLEAN_SECONDS)
-    return _show(_visit(find_hosts(named, listed), task), json_output=json_output)
+    return _show(_visit(find_hosts(named, listed), task), is_check=False, json_output=json_output)
 
 
 def _visit(
@@ -124,13 +167,19 @@ def _visit(
 
 
 def _show(
-    reports: Mapping[str, Report], remarks: Sequence[str] = (), refusal: str = "", *, json_output: bool
+    reports: Mapping[str, Report],
+    remarks: Sequence[str] = (),
+    refusal: str = "",
+    *,
+    is_check: bool = True,
+    json_output: bool,
 ) -> int:
     """Print each host's report, with the remarks or refusal that a run would give. Return the exit code."""
     if json_output:
         emit(json.dumps({**hosts_document(reports), "remarks": remarks, "refusal": refusal or None}))
     else:
         refused = f"A run would be refused: {refusal}".splitlines() if refusal else ()
-        emit("\n".join([render_hosts(reports), *map(printable, (*remarks, *refused))]))
+        conclusion = [usable_in_words(reports, is_refused=bool(refusal))] if is_check else []
+        emit("\n".join([render_hosts(reports), *map(printable, (*remarks, *refused)), *conclusion]))
     failures = {name: report.failure for name, report in reports.items() if report.failure is not None}
     return refuse(failures).exit_code if failures else VALID

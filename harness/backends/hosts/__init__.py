@@ -23,4 +23,5 @@ What is put on a host:
     supplier.py             looks at the hosts, installs and uploads
 
 `failures.py` explains why a host is unusable, and `admin.py` checks and cleans hosts outside of runs.
+`made/` makes hosts of this machine's namespaces.
 """

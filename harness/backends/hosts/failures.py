@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...agent.time_limits import VARIABLE, setup_factor
-from ...errors import HostsAwayError, UndecidedError, UsageError
+from ...errors import HostsAwayError, UndecidedError, UnusableHostsError, UsageError
 from ...picklable import PicklableError
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ def refuse(failures: Mapping[str, HostFailure]) -> UsageError | UndecidedError:
     subject = "A host" if len(failures) == 1 else f"{len(failures)} hosts"
     sentence = f"{subject} can't be used; nothing was run.\n{by_host}"
     away = {host: f"{each.step}: {each.why.removesuffix('.')}" for host, each in failures.items()}
-    return HostsAwayError(sentence, away) if passing else UsageError(sentence)
+    return HostsAwayError(sentence, away) if passing else UnusableHostsError(sentence)
 
 
 def check_setup_factor() -> None:

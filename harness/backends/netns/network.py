@@ -109,6 +109,29 @@ class Network:
         finally:
             self._go(before)
 
+    @contextmanager
+    def linked_to_machine(self, device: str, address: str) -> Iterator[None]:
+        """Let all of this machine reach the hosts during the block, through a new `device` with `address`.
+
+        The machine forwards nothing that arrives there, so no other machine gets an answer from the hosts.
+        """
+        assert self._outside is not None
+        link = f"link add uplink type veth peer name {device} netns /proc/self/fd/{self._outside}"
+        _ip([link, "link set uplink master switch up"], [self._outside])
+        try:
+            self._go(self._outside)
+            forwarding = Path("/proc/sys/net/ipv4/conf", device, "forwarding")
+            if forwarding.read_text(encoding="ascii").strip() != "0":
+                forwarding.write_text("0", encoding="ascii")
+            without_ipv6 = f"link set {device} addrgenmode none"
+            _ip([without_ipv6, f"address add {address}/24 dev {device}", f"link set {device} up"])
+            self._go(self._switch)
+            yield
+        finally:
+            # The kernel would remove the device too, but only some time after the network's end.
+            self._go(self._switch)
+            _ip(["link delete uplink"])
+
     def _go(self, namespace: int) -> None:
         enter(namespace, NETWORK)
         self._here = namespace

@@ -11,6 +11,7 @@ from splitbrain.agent.leftovers import processes_of
 from splitbrain.agent.process_tree import descendants
 from splitbrain.backends.base import Probe
 from splitbrain.backends.events import ActionDone
+from splitbrain.backends.hosts.made.sshd_hosts import SshdHosts
 from splitbrain.backends.hosts.placement import STEP_SECONDS, Hosts
 from splitbrain.backends.hosts.remote import Host
 from splitbrain.backends.hosts.transport import CommandTransport
@@ -19,7 +20,6 @@ from splitbrain.errors import UsageError
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 from tests.backends.hosts.machines import EmulatedMachines, EquippedMachines, Machines, debian_kernel
-from tests.backends.hosts.sshd_hosts import Servers
 from tests.backends.hosts.whole_runs import Runs
 
 RELAY = Shipment(
@@ -116,7 +116,7 @@ def agent_of():
 
 
 @contextmanager
-def servers_in(folder: Path, count: int, kind=Servers):
+def servers_in(folder: Path, count: int, kind=SshdHosts):
     try:
         with kind(folder, count) as servers:
             yield servers

@@ -9,19 +9,12 @@ import sys
 import tempfile
 from pathlib import Path
 
+from splitbrain.backends.hosts.made import lasting
+from splitbrain.backends.netns.network import Network
 from splitbrain.errors import INVALID, USAGE, VALID, UsageError
-from tests.backends.hosts.machines import Machines
 from tests.end_to_end.compiled_server import REGRESSION, write_server
 
-NEEDS = {
-    "sshd": "openssh-server",
-    "ssh": "openssh-client",
-    "ip": "iproute2",
-    "nft": "nftables",
-    "unshare": "util-linux",
-    "cc": "gcc",
-    "make": "make",
-}
+NEEDS = {**lasting.NEEDS, "cc": "gcc", "make": "make"}
 INTRODUCTION = f"""\
 This needs Linux, root, and these Debian packages: {", ".join(NEEDS.values())}.
 It makes three hosts of namespaces, each with its own sshd, files and processes. They have no Python, compiler
@@ -68,11 +61,15 @@ def main():
     if sentence := lacking():
         raise UsageError(sentence)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with tempfile.TemporaryDirectory(prefix="splitbrain-demo-") as folder, Machines(Path(folder), 3) as made:
+    with tempfile.TemporaryDirectory(prefix="splitbrain-demo-") as folder, Network([]):
         hosts = Path(folder, "hosts")
-        hosts.write_text("".join(f"{name} config={made.config}\n" for name in made.names))
         (project := Path(folder, "shelf")).mkdir()
-        surprises = run_all(hosts, project)
+        print(f"\n$ splitbrain hosts create {hosts} --bare", flush=True)
+        made = lasting.create(hosts, 3, bare=True)
+        try:
+            surprises = run_all(hosts, project)
+        finally:
+            made.remove()
     print("\nThe hosts are removed. The runs are in `store`; docs/ssh.md says how to use your own machines.")
     for command in surprises:
         print(f"This did not end as expected: {command}")

@@ -1,4 +1,4 @@
-"""Bare hosts behind ssh: they have none of the controller's files, and no Python (`bare_system.py`).
+"""The product's bare and equipped hosts, with more logins and with helpers for tests.
 
 Each has the logins root; `cloud`, who may run anything with sudo; `admin`, who may run the commands that
 docs/ssh.md lists; and `guest`, who has no sudo.
@@ -12,79 +12,22 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from tests.backends.hosts.bare_system import make_usr
-from tests.backends.hosts.sshd_hosts import Servers
+from splitbrain.backends.hosts.made import machines
 
-USERS = {"root": 0, "sshd": 100, "cloud": 2001, "admin": 2002, "guest": 2003, "nobody": 65534}
-COPIED_FROM_ETC = ("alternatives", "ld.so.cache", "protocols")
+USERS = {"cloud": 2001, "admin": 2002, "guest": 2003}
 MANUAL = Path(__file__).parents[3] / "docs/ssh.md"
 
-INIT = """#!/bin/sh -e
-mount -t tmpfs tmpfs /dev
-mknod -m 666 /dev/null c 1 3
-mknod -m 666 /dev/urandom c 1 9
-mknod -m 666 /dev/fuse c 10 229
-mkdir /dev/pts
-mount -t devpts -o newinstance,ptmxmode=666 devpts /dev/pts
-ln -s pts/ptmx /dev/ptmx
-ln -s /proc/self/fd/1 /dev/stdout
-ln -s /proc/self/fd/2 /dev/stderr
-hostname {name}
-/usr/sbin/sshd -D -e -f /sshd_config &
-wait
-"""
 
-ENTER_ROOT = """
-mount --rbind "$0" "$0"
-cd "$0"
-mount -t proc proc proc
-pivot_root . mnt
-umount --lazy /mnt
-exec env -i PATH=/usr/sbin:/usr/bin /init
-"""
+class Machines(machines.BareMachines):
+    """Hosts that share this kernel, and have no Python."""
 
+    def users(self):
+        return {**super().users(), **USERS}
 
-class Machines(Servers):
-    """Hosts that share this kernel, and start in a moment. Each has its own processes and monotonic clock."""
-
-    def boot(self, name: str) -> None:
-        root = self.install(name)
-        mounts = self.furnish(root)
-        clock = ["--time", "--monotonic", str(100_000 * (1 + self.names.index(name)))]
-        apart = ["unshare", "--mount", "--uts", "--ipc", "--pid", "--kill-child", *clock]
-        self.serve(name, [*apart, "sh", "-ec", mounts + ENTER_ROOT, str(root)])
-
-    def furnish(self, root: Path) -> str:
-        """Give a host its programs, and return the commands that mount any others."""
-        if not (usr := self.folder / "usr").exists():
-            make_usr(usr)
-        shutil.copytree(usr, root / "usr", copy_function=os.link, dirs_exist_ok=True)
-        return ""
-
-    def install(self, name: str) -> Path:
-        """Make the root folder of a host."""
-        root = self.folder / name
-        self.configure_sshd(root, seen_as=Path("/"))
-        for folder in ("dev", "etc/pam.d", "mnt", "proc", "run/sshd", "tmp", "usr", "var/tmp"):
-            (root / folder).mkdir(parents=True)
-        for folder in ("tmp", "var/tmp"):
-            (root / folder).chmod(0o1777)
-        for folder in ("bin", "sbin", "lib", "lib64"):
-            (root / folder).symlink_to(f"usr/{folder}")
-        subprocess.run(["cp", "-a", *COPIED_FROM_ETC, root / "etc"], cwd="/etc", check=True)
+    def files(self, name):
         admin_rule = re.search(r"admin ALL=.*?/tc\n", MANUAL.read_text(), re.DOTALL)[0]
-        files = {
-            "etc/passwd": "".join(f"{user}:*:{uid}:{uid}::/:/bin/sh\n" for user, uid in USERS.items()),
-            "etc/group": "".join(f"{user}:*:{uid}:\n" for user, uid in USERS.items()),
-            "etc/hosts": f"127.0.0.1 localhost {name}\n",
-            "etc/pam.d/other": "account required pam_permit.so\nsession required pam_permit.so\n",
-            "etc/sudoers": f"Defaults use_pty\ncloud ALL=(ALL) NOPASSWD: ALL\n{admin_rule}",
-            "init": INIT.format(name=name),
-        }
-        for path, text in files.items():
-            (root / path).write_text(text)
-        (root / "init").chmod(0o755)
-        return root
+        sudoers = f"Defaults use_pty\ncloud ALL=(ALL) NOPASSWD: ALL\n{admin_rule}"
+        return {**super().files(name), "etc/sudoers": sudoers}
 
     def __exit__(self, *exception):
         super().__exit__(*exception)
@@ -109,13 +52,8 @@ class Machines(Servers):
             shutil.copy(file, copy)
 
 
-class EquippedMachines(Machines):
+class EquippedMachines(Machines, machines.EquippedMachines):
     """Hosts with the controller's /usr, and so with its interpreters."""
-
-    def furnish(self, root: Path) -> str:
-        for settings in Path("/etc").glob("java*"):
-            shutil.copytree(settings, root / "etc" / settings.name, symlinks=True)
-        return 'mount --bind -o ro /usr "$0/usr"'
 
 
 MODULES = (

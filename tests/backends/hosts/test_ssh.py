@@ -107,7 +107,9 @@ def test_hosts_that_can_be_used_are_told_with_what_they_have(servers, tmp_path, 
     listed.write_text("\n".join(lines) + "\n")
     assert main(["hosts", "check", "--hosts", str(listed)]) == 0
     told = capsys.readouterr().out
-    assert [line.partition(":")[0] for line in told.splitlines() if line[0] != " "] == servers.names
+    assert [line.partition(":")[0] for line in told.splitlines()[:3]] == servers.names
+    assert told.splitlines()[-1].startswith("All 3 hosts are usable")
+    assert told.count("no tc") <= 1
     assert "Python 3." in told
     assert "GB free" in told
     assert main(["hosts", "clean", "--hosts", str(listed), "--json"]) == 0

@@ -3,11 +3,13 @@
 They are this machine's programs with their libraries, so nothing is downloaded.
 """
 
+from __future__ import annotations
+
 import os
 import shutil
 from pathlib import Path
 
-from splitbrain.backends.hosts.bundle import shared_libraries
+from ..bundle import shared_libraries
 
 PROGRAMS = (
     *("sshd", "sh", "sudo", "mount", "umount", "hostname", "find", "grep", "flock", "pidof", "gzip"),
@@ -27,7 +29,7 @@ LIBRARIES = (
 )
 
 
-def make_usr(usr):
+def make_usr(usr: Path) -> None:
     """Fill a new folder. A program that this machine lacks is left out."""
     found = (shutil.which(name, path="/usr/sbin:/usr/bin") for name in PROGRAMS)
     libraries = [file for pattern in LIBRARIES for file in Path("/usr").glob(pattern)]
