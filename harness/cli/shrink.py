@@ -47,6 +47,11 @@ if TYPE_CHECKING:
     help="Stop shrinking after this many runs, instead of after a time limit.",
 )
 @click.option("--output", type=PATH, metavar="FILE", help="Where to write the smaller replay file or plan.")
+@click.option(
+    "--on",
+    type=click.Choice(["local", "netns"]),
+    help="Shrink a run of servers on this machine, in place of its SSH hosts.",
+)
 @install_option
 @json_option
 def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
@@ -64,6 +69,8 @@ def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
     if spec and not is_simulated(spec.on) and can(resolve(spec).system, FOREIGN):
         return shrink_real(RunDirectory(run), options, json_output=json_output)
     case = case_to_shrink(run)
+    if options["on"]:
+        raise UsageError(f"--on is for a run of servers on SSH hosts, and {run} is simulated.")
     seconds = options["seconds"] or (None if options["runs"] else DEFAULT_TIME)
     # What was found before an interrupt is worth keeping.
     with interrupts() as interrupted, Progress() as shown:

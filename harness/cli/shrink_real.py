@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import INVALID, UNKNOWN
+from ..replay.places import offering_this_machine
 from ..report.real_search import SHRINKING, render_shrink_step, render_shrunk
 from ..search.real.shrink_run import ShrinkStep, shrink_run
 from ..search.reproduce_run import violated
@@ -24,10 +25,18 @@ def shrink_real(directory: RunDirectory, options: Mapping[str, Any], *, json_out
     """Shrink the plan of a failing run and print the result; return the exit code."""
     seconds = options["seconds"] or (None if options["runs"] else DEFAULT_TIME)
     kind = violated(directory, options["kind"])
-    result = shrink_run(
-        directory, kind, seconds=seconds, runs=options["runs"], output=options["output"], progress=show_step
-    )
-    paths = f"plan:   {result['files'][0]}\nrepeat: {result['replay']}"
+    with offering_this_machine():
+        result = shrink_run(
+            directory,
+            kind,
+            seconds=seconds,
+            runs=options["runs"],
+            output=options["output"],
+            on=options.get("on"),
+            progress=show_step,
+        )
+    plan = f"plan:   {result['plan']}\n" if result["plan"] else ""
+    paths = f"{plan}repeat: {result['replay']}"
     emit(json.dumps(result) if json_output else f"{render_shrunk(result)}\n\n{paths}")
     return INVALID if result["repeated"] else UNKNOWN
 

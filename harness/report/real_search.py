@@ -175,9 +175,9 @@ def _finding(found: RealFinding, width: int, *, is_foreign: bool) -> list[str]:
     known = " The failure is marked as known, and the search found nothing new." if found.known else ""
     lines = wrap(f"Found: {_named(found)}, {how}.{known}", width)
     if shrunk := found.shrunk:
-        # `files` has the shrunk plan, and then a failing run of it if the violation recurred.
-        run = shrunk.files[1] if shrunk.repeated else found.run
-        lines += [*render_shrunk(shrunk, "--shrink").splitlines(), f"plan:   {shrunk.files[0]}"]
+        run = shrunk.files[-1] if shrunk.repeated else found.run
+        lines += render_shrunk(shrunk, "--shrink").splitlines()
+        lines += [f"plan:   {shrunk.plan}"] if shrunk.plan else []
     else:
         run = found.run
         words = ("shrink", run) if is_foreign else ("replay", run, "--on", "sim", "--search")
@@ -274,7 +274,7 @@ def render_shrunk(shrunk: Shrunk | Json, option: str = "--time-limit") -> str:
     shrunk = typed(Shrunk, shrunk)
     if not shrunk.repeated:
         runs = plural(shrunk.runs, "run")
-        return f"{shrunk.kind} did not recur in {runs}, so the plan is unchanged. Try a longer {option}."
+        return f"{shrunk.kind} did not recur in {runs}, so nothing was shrunk. Try a longer {option}."
     about_files = which_files(shrunk)
     has_power_cuts = bool(shrunk.on_ext4)  # only a plan with power cuts is tried on ext4
     if has_power_cuts and not about_files:

@@ -1,10 +1,11 @@
 """Shrinks the fault plan of a run that can't be simulated, by running it repeatedly.
 
 A real run doesn't repeat exactly, so one pass proves little and one failure may be chance. So the original
-plan is run first, until it fails again. The search then has two phases. First it accepts any smaller plan
-that fails: fewer faults, then fewer nodes hit, then shorter faults. Then it measures the result on fresh
-runs, and returns to a larger plan if fewer than half of them fail. Only the fresh runs are reported, since
-the runs that selected a plan are biased.
+plan is run first, until it fails again. If it keeps passing, a smaller plan would hardly do better, so none
+is tried, unless it can aim at a single crash point or message. The search then has two phases. First it
+accepts any smaller plan that fails: fewer faults, then fewer nodes hit, then shorter faults. Then it measures
+the result on fresh runs, and returns to a larger plan if fewer than half of them fail. Only the fresh runs
+are reported, since the runs that selected a plan are biased.
 """
 
 from __future__ import annotations
@@ -33,6 +34,8 @@ MEASURED = 5
 TRIES = 2
 """Number of attempts that a plan with fewer faults gets to fail."""
 ORIGINAL_TRIES = 3
+RARE_TRIES = 10
+"""A failure that shows in one run of three is missed in this many only once in fifty times."""
 LEAD_IN, TAIL, SHORTEST = 1.0, 0.5, 0.2
 """Seconds before the first fault, after the last one, and that a fault lasts at least."""
 WITHOUT_FAULTS = 5.0
@@ -92,6 +95,10 @@ class PlanShrinker:
         """Return the smallest plan that fails in at least half of its runs, or else the most reliable one."""
         load_alone = self._failing_load(plan)
         original = (0, 0) if load_alone else self._first_failure(plan)
+        if original == (0, ORIGINAL_TRIES) and not self.points:
+            original = self._rare_failure(plan)
+            if not original[0]:
+                return ShrunkPlan(plan, *original, self._runs, complete=False, original=original)
         found = [plan, load_alone] if load_alone else [plan]
         results: list[ShrunkPlan] = []
         while found:
@@ -139,6 +146,15 @@ class PlanShrinker:
             if failed or self.interrupted():
                 return int(failed), runs + failed
             runs += 1
+        return 0, runs
+
+    def _rare_failure(self, plan: Plan) -> tuple[int, int]:
+        """Go on running a plan that passed its first tries, until it fails. Return the counts of all runs."""
+        runs = ORIGINAL_TRIES
+        while runs < RARE_TRIES and self._has_room(plan):
+            if self._run(plan):
+                return 1, runs + 1
+            runs += not self.interrupted()
         return 0, runs
 
     def _search(self, found: list[Plan]) -> bool:

@@ -8,12 +8,19 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from ..backends.capabilities import is_simulated
 from ..diagnosis.cause.locate import trace_lines
+from ..errors import UsageError
 from ..plugins import registry
 from ..replay.file import read_with_code
+from ..replay.paths import what_to_replay
 from ..replay.regression import retest
 from ..report.source_lines import story_of_run
 from ..simulation.programs import has_python_programs
+from ..spec.record import read_record
+from ..spec.resolve import resolve
+from ..store.directory import RunDirectory
+from ..store.recognise import is_sql_witness
 from ..support.child_process import call_pinned
 from ..support.durations import as_seconds
 from ..support.hash_seed import hash_seed_of, is_pinned
@@ -33,7 +40,8 @@ if TYPE_CHECKING:
 class Replayed:
     """A replay that passed. `same` is whether its trace equals the recorded one.
 
-    The trace differs after the code was fixed, and `remarks` explain how.
+    The trace differs after the code was fixed, and `remarks` explain how. For the folder of a run,
+    `same` is None.
     """
 
     same: bool | None
@@ -47,25 +55,39 @@ def replay(
     client: type[Client] | None = None,
     bugs: Several[str] | None = None,
     seconds: float | str | None = None,
+    on: str | None = None,
+    allow: Several[str] = (),
 ) -> Replayed:
-    """Run a replay file again, and fail if a property is still violated.
+    """Repeat a replay file or the folder of a run, as `splitbrain replay` does, and fail unless that passes.
 
-    The replay file says which system to run, and with which seeded bugs. To run another system, pass it as
+    A failed real run is repeated until it fails again, or has passed so often that luck is an unlikely
+    reason. No repetition begins after `seconds`. With `on="netns"`, a run on SSH hosts is repeated on this
+    machine. A run of a system that was already running needs that system's URLs in `allow`.
+
+    A replay file says which system to run, and with which seeded bugs. To run another system, pass it as
     `tested`. To switch other seeded bugs on, or none, pass `bugs`: `replay("forget-vote.json", bugs=())`
     checks that the system passes without the bug.
 
-    After a change to your code, the recorded run may pass by luck. So similar runs are then tried too, for at
+    After a change to your code, its recorded run may pass by luck. So similar runs are then tried too, for at
     most `seconds`, which is 25 by default.
 
     Raises:
         ViolationFound: a property is violated; the text describes the run.
-        Inconclusive: nothing broke, but too few runs reached the recorded scenario.
+        Inconclusive: nothing broke, but too few runs reached the recorded scenario, or the code of a real
+            run is still that which failed.
         UsageError: the file can't be read, or does not fit the code any more.
     """
     __tracebackhide__ = True
-    path = Path(path)
+    path = what_to_replay(Path(path))
     seeded = None if bugs is None else names_in(bugs)
     seconds = None if seconds is None else as_seconds(seconds, "`seconds`")
+    urls = [allow] if isinstance(allow, str) else list(allow)
+    if path.is_dir():
+        if (tested, client, bugs) != (None, None, None):
+            raise UsageError(f"`tested`, `client` and `bugs` are for replay files, and {path} is a run.")
+        return _replay_folder(path, on, seconds, urls)
+    if on is not None or urls:
+        raise UsageError(f"`on` and `allow` are for the folder of a run, and {path} is a replay file.")
     replayed, code = read_with_code(path)
     which = [code.sentence] if code.sentence and tested is None else []
     lent = {}
@@ -98,3 +120,16 @@ def replay(
     if verdict.valid is not True:
         raise Inconclusive(f"The replay of {path} proves nothing. {verdict.reason}")
     return Replayed(again.same, (*again.remarks, *filter(None, [regression.sentence])))
+
+
+def _replay_folder(path: Path, on: str | None, seconds: float | None, urls: Sequence[str]) -> Replayed:
+    from .replaying_runs import replay_run
+
+    __tracebackhide__ = True
+    spec = None if is_sql_witness(path) else read_record(RunDirectory(path)).spec
+    if spec and is_simulated(spec.on) and has_python_programs(resolve(spec).system):
+        hash_seed = hash_seed_of(spec.settings)
+        if not is_pinned(hash_seed):
+            result: Replayed = call_pinned(hash_seed, _replay_folder, path, on, seconds, urls)
+            return result
+    return Replayed(None, (replay_run(path, on=on, seconds=seconds, urls=urls),))

@@ -45,7 +45,19 @@ def test_a_plan_that_failed_by_luck_is_given_up_for_one_that_fails_reliably():
 
 def test_a_failure_that_never_returns_is_reported_as_such():
     shrunk = PlanShrinker(lambda _: False).shrink(PLAN)
-    assert (shrunk.plan, shrunk.failed, shrunk.of) == (PLAN, 0, 3)
+    assert (shrunk.plan, shrunk.failed, shrunk.of) == (PLAN, 0, 10)
+
+
+def test_no_smaller_plan_is_tried_before_the_original_has_failed_again():
+    tried = []
+
+    def fails(plan):
+        tried.append(plan)
+        return len(tried) > 5 and lasting(plan, "kill") > 0
+
+    shrunk = PlanShrinker(fails).shrink(PLAN)
+    assert (tried[:6], shrunk.original) == ([PLAN] * 6, (1, 6))
+    assert [each.fault for each in shrunk.plan.faults] == ["kill"]
 
 
 def test_the_budget_is_kept_and_part_of_it_measures_the_result():

@@ -214,7 +214,9 @@ class Shrunk(PlannedFaults, frozen=True, kw_only=True):
     folders: dict[str, TellingFolder] = {}
     """The saved data folders that reproduce the failure, by node."""
     files: tuple[str, ...] = ()
-    """The path of the shrunk plan, and then that of a failing run if it `repeated`."""
+    """The path of the shrunk plan if there is one, and then that of a failing run if it `repeated`."""
+    plan: str | None = None
+    """The path of the shrunk plan. None is written if the plan was not `reduced`."""
 
 
 class RealFinding(StoredViolation, frozen=True, kw_only=True):

@@ -19,7 +19,7 @@ from splitbrain.histories import HistoryError, read_history
 
 from ...backends.capabilities import BUILDS, FOREIGN, can, is_simulated
 from ...backends.netns.network import become_root
-from ...errors import UndecidedError, UsageError
+from ...errors import HostsAwayError, UndecidedError, UsageError, writing
 from ...faults.crash_points import at_one_point
 from ...faults.kinds.process import PowerCut
 from ...findings.fingerprint import UNDER, fingerprint
@@ -32,6 +32,8 @@ from ...judging.remarks.lost_files import by_pattern, lost_files
 from ...judging.remarks.lost_replies import Strike, aimed_strikes, suspect_strikes
 from ...judging.signatures import HEADLINE, read_shrunk
 from ...plugins.allowed_code import allowing
+from ...replay.paths import PLAN_SUFFIX
+from ...replay.places import moved
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
 from ...runner.saved_folders import START
@@ -111,7 +113,7 @@ class _Reruns:
         try:
             verdict, run = execute(prepared, self._store, datetime.now(UTC), lambda *_: None, fail_fast=alone)
         except (UndecidedError, UsageError) as error:
-            if isinstance(error, UsageError) and number == 1:
+            if isinstance(error, UsageError | HostsAwayError) and number == 1:
                 raise  # a later error is transient, such as a slow start, and must not lose the result
             self._progress(ShrinkStep(number, plan, self.spec.settings, self._kind, error=str(error)))
             return None
@@ -165,13 +167,16 @@ def shrink_run(
     seconds: float | None,
     runs: int | None = None,
     output: Path | None = None,
+    on: str | None = None,
     progress: Callable[[ShrinkStep], None] = lambda _: None,
 ) -> dict[str, Any]:
     """Shrink the fault plan of a run with a violation of this `kind`.
 
-    The smaller plan is written to a file, and one run that fails with it is kept.
+    The smaller plan is written to a file, and one run that fails with it is kept. If there is no smaller one,
+    a plan is written only if the user has named an `output`. With `on`, a run on SSH hosts is shrunk on this
+    machine.
     """
-    spec = read_record(directory).spec
+    spec = moved(read_record(directory).spec, on, directory.path)
     folder = directory.path.resolve()
     if spec.plan.trials:
         raise UsageError(
@@ -179,8 +184,11 @@ def shrink_run(
             "each finding, the sweep names a run that has just one attempt with faults."
         )
     system = prepare_again(spec).resolved.system
-    output = output or folder / f"shrunk-{kind}.plan.json"
-    write_plan(output, spec.plan)  # fail now if the folder can't be written
+    if output is not None:  # fail now if the result can't be written
+        write_plan(output, spec.plan)
+    else:
+        with writing(folder):
+            tempfile.TemporaryFile(dir=folder).close()
     become_root(spec.on, all_users=spec.is_of_compose_project)
     violations = [
         violation for violation in directory.read("verdict.json")["violations"] if violation["kind"] == kind
@@ -210,7 +218,10 @@ def shrink_run(
                 files = _harmful_files(reruns, shrunk, RunDirectory(example), seconds)
             if not reruns.interrupted and not spec.hosts:
                 folders = _telling_folders(RunDirectory(example), kind)
-    write_plan(output, shrunk.plan)
+    if output is not None or shrunk.plan != spec.plan:
+        output = output or folder / f"shrunk-{kind}{PLAN_SUFFIX}"
+        write_plan(output, shrunk.plan)
+    place = ["--on", spec.on] if on and example is None else []
     result = {
         "kind": kind,
         "before": size_of(spec.plan),
@@ -224,8 +235,9 @@ def shrink_run(
         "interrupted": reruns.interrupted,
         "faults": to_json(shrunk.plan)["faults"],
         "files": [str(path) for path in (output, example) if path is not None],
+        "plan": output and str(output),
         "replay": shlex.join(
-            ["splitbrain", "replay", str(example or folder), *allowing(spec.endpoints.values())]
+            ["splitbrain", "replay", str(example or folder), *place, *allowing(spec.endpoints.values())]
         ),
     }
     if shrunk.is_minimal:
@@ -310,7 +322,7 @@ def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path 
 
     The ID may have changed, since it names the faults that the failure needs.
     """
-    kept = {name: value for name, value in result.items() if name not in ("files", "replay")}
+    kept = {name: value for name, value in result.items() if name not in ("files", "plan", "replay")}
     verdict = directory.read("verdict.json")
     with suppress(OSError):  # with --output, the run itself need not be writable
         for run in (*([RunDirectory(example)] if example else []), directory):
