@@ -138,7 +138,7 @@ def test_once_shrunk_it_names_the_file_and_repeats_the_bug_without_splitbrain(tm
     assert splitbrain("report", verdict["run"], "--issue", "issue", folder=tmp_path).returncode == 0
     text = (tmp_path / "issue/issue.md").read_text()
     assert text.partition("\n")[0].endswith("power-cut, when unsynced data of `node.conf` is lost")
-    assert f"splitbrain run ./adapter/{STORE.name}:Store" in text
+    assert f"splitbrain run ./code/{STORE.name}:Store" in text
     assert str(tmp_path) not in text
     assert "the server exited again with the error above" in text
     (tmp_path / STORE.name).unlink()

@@ -239,6 +239,7 @@ class Launcher:
         folder: str,
         output: IO[Any],
         *,
+        errors: IO[Any] | None = None,
         is_server: bool = False,
     ) -> subprocess.Popen[bytes] | Created:
         if "container" in self._config:
@@ -250,7 +251,7 @@ class Launcher:
             in_sandbox(sandbox, command, environment, folder) if sandbox else command,
             stdin=subprocess.DEVNULL,
             stdout=output,
-            stderr=output,
+            stderr=errors or output,
             cwd=folder,
             env={name: os.environ[name] for name in ("PATH", MARK) if name in os.environ}
             if sandbox
@@ -269,19 +270,28 @@ class Launcher:
         process_tree.die_with_parent()
 
     def _version(self) -> str:
-        """Return the first line with a digit that the version command prints, or "" if it fails."""
+        """Return the first line with a digit that the version command prints, or "" if it fails.
+
+        Standard output is preferred, since a server may print warnings to standard error.
+        """
         config = self._config
-        with tempfile.TemporaryFile() as output, suppress(OSError, subprocess.SubprocessError):
-            child = self._start(config["version_command"], config["environment"], config["home"], output)
+        command = config["version_command"]
+        with (
+            tempfile.TemporaryFile() as output,
+            tempfile.TemporaryFile() as errors,
+            suppress(OSError, subprocess.SubprocessError),
+        ):
+            child = self._start(command, config["environment"], config["home"], output, errors=errors)
             deadline = time.monotonic() + VERSION_TIMEOUT_SECONDS
             while process_tree.is_alive(child.pid) and time.monotonic() < deadline:
                 time.sleep(0.005)
             process_tree.kill(os.getpid())  # and whatever it started
             child.returncode = os.waitpid(child.pid, 0)[1]
-            output.seek(0)
-            found = re.search(r".*\d.*", output.read(1 << 16).decode(errors="replace"))
-            if found and not child.returncode:
-                return found[0].strip()[:MAX_VERSION_CHARACTERS]
+            for printed in (output, errors):
+                printed.seek(0)
+                found = re.search(r".*\d.*", printed.read(1 << 16).decode(errors="replace"))
+                if found and not child.returncode:
+                    return found[0].strip()[:MAX_VERSION_CHARACTERS]
         return ""
 
     def _await_port(self, last_attempt: float) -> None:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import gzip
 import json
-import os
 import re
 import shlex
 import shutil
@@ -20,21 +19,16 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from ... import parts
-from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
 from ...findings.catalog import Finding, findings, runs_of
 from ...findings.index import Index
 from ...judging.signatures import read_shrunk
-from ...plugins.allowed_code import CODE, allowing
-from ...runner.prepare import RunOptions
+from ...plugins.allowed_code import CODE
 from ...runner.saved_folders import START
 from ...search.real.runs import write_plan
 from ...spec.find_code import with_copies
-from ...spec.members import as_typed
-from ...spec.options import run_words
 from ...spec.record import RUN, RunRecord, stored_record, system_name
-from ...spec.workload_options import options_to_repeat
 from ...store.directory import RunDirectory
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
 from ...store.sharing import files_to_share
@@ -48,7 +42,9 @@ from ..run_page import kept_verdict
 from ..stored_story import read_story
 from ..story.build import story_of
 from ..text import plural
+from .commands import replaced, replay_command, run_command
 from .markdown import Material, render_issue
+from .scenario_steps import requests_of
 from .steps import forming_code
 
 if TYPE_CHECKING:
@@ -59,9 +55,12 @@ if TYPE_CHECKING:
 
 ISSUE = "issue.md"
 ADAPTER = "adapter"
+"""The folder for the source of a built-in adapter. The run itself has the user's, in `CODE`."""
 SEEN_ONCE = "The failure was seen in one run, and how often it recurs has not been measured."
 WORK, HERE = "@WORK@", "@HERE@"
 """These stand for the folder that a start script makes, and for the one that it is in."""
+FROM_DATA_FOLDER = {WORK: "..", f"{HERE}/..": "../.."}
+"""How the text of a report shows those paths. A node's commands run in its data folder."""
 SCRIPT = """\
 #!/bin/sh
 # Starts {node} on a copy of its data folder as the strike left it, at {address}:{port}.
@@ -103,7 +102,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
     violation = next(found for found in verdict.violations if found.kind == kind)
     record = stored_record(run)
     system = system_name(directory, stored_record(directory))
-    record = replace(record, spec=with_copies(record.spec, record.code, ADAPTER))
+    record = replace(record, spec=with_copies(record.spec, record.code, CODE))
     starts = _starts(run, record)
     shrunk = Shrunk()
     if run.path.resolve().name == f"shrunk-{kind}":  # what `shrink` has shown holds for the plan of that run
@@ -111,7 +110,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
     with writing(target):
         target.mkdir(parents=True, exist_ok=True)
         _copy_run(run.path, target)
-        attached = dict(_attach(run, record, target))
+        attached = dict(_attach(record, target))
         struck = _attach_struck_folders(run, shrunk.folders, starts, target)
         attached |= {
             f"{node}/": "its data folder after the fault, and a script that starts it" for node in struck
@@ -124,13 +123,15 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             verdict=verdict,
             functions=_functions(run),
             starts=starts,
-            forming=forming_code(target / ADAPTER),
+            forming=forming_code(target / (CODE if record.code else ADAPTER)),
             logs=logs,
             real_story=None
             if any(logs.values())
             else story_of(replace(verdict, run=str(run.path)), violation),
             recurrence=list(_recurrence(directory, system, kind, record.spec)),
-            command=_command(record, target),
+            command=replay_command(record, target),
+            command_to_vary=run_command(record),
+            requests=requests_of(run) if record.spec.scenario else (),
             story=read_story(run.path),
             struck_nodes=struck,
             shrunk=shrunk,
@@ -147,11 +148,13 @@ def _is_shrunk_for(example: RunDirectory, kind: str) -> bool:
 
 def _copy_run(run: Path, target: Path) -> None:
     for path in files_to_share(run):
+        if not (run / path).stat().st_size and path.parts[0] != CODE:  # a package needs its `__init__.py`
+            continue
         (target / path).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(run / path, target / path)
 
 
-def _attach(run: RunDirectory, record: RunRecord, target: Path) -> Iterator[tuple[str, str]]:
+def _attach(record: RunRecord, target: Path) -> Iterator[tuple[str, str]]:
     """Add what a maintainer needs to the copy of the run; yield each name with a description."""
     if is_simulated(record.spec.on):
         if (target / REPLAY).is_file():
@@ -160,25 +163,21 @@ def _attach(run: RunDirectory, record: RunRecord, target: Path) -> Iterator[tupl
             yield f"{CODE}/", "the code that was tested"
     else:
         if (target / CODE).is_dir():
-            shutil.copytree(target / CODE, target / ADAPTER)
-            yield f"{ADAPTER}/", "how the test starts the server and talks to it"
+            yield f"{CODE}/", "how the test starts the server and talks to it"
         elif (built_in := _built_in_adapter(record.spec.system)) is not None:
             (target / ADAPTER).mkdir()
             shutil.copy(built_in, target / ADAPTER)
             yield f"{ADAPTER}/{built_in.name}", "how the test starts the server and talks to it"
-        write_plan(target / "plan.json", record.spec.plan)
-        yield "plan.json", "the faults as planned; the steps above are those that struck, at their true times"
+        if not record.spec.scenario:  # its faults mean nothing without its other steps
+            write_plan(target / "plan.json", record.spec.plan)
+            yield "plan.json", "the faults as planned; the steps above say when they struck"
     yield "history.jsonl", "every request and reply, a line each"
     yield (
         RUN,
         "the record of the run; with it, `splitbrain check .` and `splitbrain report .` work in this folder",
     )
-    if logs := sorted(run.nodes.glob("*/node.log")):
-        (target / "logs").mkdir()
-        for log in logs:
-            text = without_colours(log.read_bytes().decode(errors="surrogateescape"))
-            (target / "logs" / f"{log.parent.name}.log").write_bytes(text.encode(errors="surrogateescape"))
-        yield "logs/", "the whole log of each node"
+    if any(target.glob("nodes/*/node.log")):
+        yield "nodes/*/node.log", "the whole log of each node"
 
 
 def _built_in_adapter(system: str) -> Path | None:
@@ -190,41 +189,6 @@ def _built_in_adapter(system: str) -> Path | None:
         (find_spec(point.module) for point in entry_points(group="splitbrain.servers", name=system)), None
     )
     return Path(found.origin) if found is not None and found.origin else None
-
-
-def _command(record: RunRecord, target: Path) -> str:
-    spec = record.spec
-    allowed = allowing([CODE if is_simulated(spec.on) else ADAPTER] if record.code else [])
-    if is_simulated(spec.on):  # `run --on sim` of earlier releases left no replay file
-        return shlex.join(["splitbrain", "replay", REPLAY if (target / REPLAY).is_file() else ".", *allowed])
-    roles = [member.role for member in spec.members]
-    sizes = {role: roles.count(role) for role in roles}
-    system = spec.system.replace(".toml:Servers", ".toml")
-    if COMPOSE in spec.settings and not record.code:
-        files = system.split(",")
-        system = ",".join(os.path.relpath(file, Path(files[0]).parent) for file in files)
-    settings = spec.settings if spec.endpoints else spec.chosen_settings
-    # The options of a load are made from the project or the endpoints.
-    is_load = COMPOSE in spec.settings or spec.workload == "load"
-    load = {} if is_load else options_to_repeat(spec, has_users_code=bool(record.code))
-    options = RunOptions(
-        system=system,
-        on="netns" if spec.hosts else spec.on,
-        nodes=as_typed(sizes).replace(" ", "") if len(sizes) > 1 else str(len(roles)),
-        settings=tuple(as_typed({name: value}) for name, value in settings.items()),
-        workload=spec.workload,
-        workload_options=tuple(as_typed({name: value}) for name, value in load.items()),
-        plan="plan.json",
-        bugs=spec.bugs,
-        promises=spec.promises,
-        **{name: getattr(spec, name) for name in ("rate", "concurrency", "operation_timeout", "seed")},
-    )
-    copies = {file.original: f"./{ADAPTER}/{file.path}" for file in record.code}
-    words = [_replaced(word, copies) for word in run_words(options)]
-    # The command line allows the files that it names itself, but not those that the plan names.
-    return shlex.join(
-        ["splitbrain", *words, *(allowed if any(":" in name for name in spec.plan.fault_names) else [])]
-    )
 
 
 def _functions(run: RunDirectory) -> list[str]:
@@ -302,32 +266,28 @@ def _starts(run: RunDirectory, record: RunRecord) -> dict[str, dict[str, Any]]:
     nodes = sorted(path.parent.name for path in run.nodes.glob(f"*/{START}"))
     starts = {node: run.read(f"nodes/{node}/{START}") for node in nodes}
     paths = {str(PurePosixPath(start["folder"]).parent): WORK for start in starts.values()}
-    paths |= {file.original: f"{HERE}/../adapter/{file.path}" for file in record.code}
+    paths |= {file.original: f"{HERE}/../{CODE}/{file.path}" for file in record.code}
     # A node has one address in the commands of all, or they would not find each other.
     addresses = dict.fromkeys(start["address"] for start in starts.values())
     renamed = paths | {address: f"127.0.0.{number}" for number, address in enumerate(addresses, 1)}
     portable = {}
     for node, start in starts.items():
-        portable[node] = portable_start = json.loads(
-            _replaced(json.dumps(start, ensure_ascii=False), renamed)
-        )
+        portable[node] = portable_start = json.loads(replaced(json.dumps(start, ensure_ascii=False), renamed))
         if "command" in portable_start:
             variables = [f"{name}={value}" for name, value in portable_start["environment"].items()]
             portable_start["words"] = [
                 *(["env", *variables] if variables else []),
                 *portable_start["command"],
             ]
+            portable_start["shown_files"] = {
+                path.removeprefix(f"{WORK}/"): replaced(content, FROM_DATA_FOLDER)
+                for path, content in portable_start["files"].items()
+            }
             *portable_start["prepared"], portable_start["shown"] = (
-                _replaced(shlex.join(words), {WORK: ".", f"{HERE}/..": "."})
+                replaced(shlex.join(words), FROM_DATA_FOLDER)
                 for words in (*portable_start.get("prepare", ()), portable_start["words"])
             )
     return portable
-
-
-def _replaced(text: str, names: Mapping[str, str]) -> str:
-    """Replace paths or addresses all at once, so that no replacement is replaced again."""
-    pattern = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
-    return re.sub(rf"(?:{pattern})(?!\d)", lambda found: names[found[0]], text) if names else text
 
 
 def _attach_struck_folders(

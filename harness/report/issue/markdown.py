@@ -32,6 +32,8 @@ from ..documents.searches import Shrunk
 from ..real_search import what_is_needed, which_files
 from ..text import clock, plural, printable, shorten
 from ..witness.view import WitnessEvent, WitnessView, witness_of
+from .scenario_steps import ScenarioSteps
+from .starts import distinct_parts
 from .steps import fault_steps, trial_steps
 
 if TYPE_CHECKING:
@@ -42,6 +44,7 @@ if TYPE_CHECKING:
     from ..documents.verdict import StoredVerdict
     from ..stored_story import Story
     from ..story.rows import FailureStory
+    from .scenario_steps import Request
 
 MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12
@@ -89,7 +92,7 @@ class Material:
     logs: Mapping[str, Sequence[str]]
     recurrence: Sequence[str]
     command: str
-    """The command that runs the test again."""
+    """The command that replays the run in the report's folder, or "" if the folder is not enough for that."""
     struck_nodes: Sequence[str]
     """The nodes whose data folder is attached."""
     attached: Mapping[str, str]
@@ -101,6 +104,10 @@ class Material:
     """The faults, the evidence and the telling log lines of a real run, on one clock."""
     forming: Sequence[str] = ()
     """The adapter's lines that form the cluster."""
+    command_to_vary: str = ""
+    """The command that makes one real run with the same options, if there is one."""
+    requests: Sequence[Request] = ()
+    """The operations of a scenario."""
 
     @property
     def race(self) -> parts.Race | None:
@@ -292,29 +299,37 @@ def _describe_versions(record: RunRecord) -> Iterator[str]:
 
 
 def _describe_placement(material: Material) -> str:
-    if material.record.spec.hosts:
+    spec = material.record.spec
+    if len(spec.hosts) >= len(spec.members):
         return "each on a host of its own"
+    if spec.hosts:
+        return f"on {plural(len(spec.hosts), 'host')}"
     if material.is_simulated:
         return "simulated"
     return "on one machine"
 
 
 def _describe_starts(material: Material) -> Iterator[str]:
-    """Say how the servers are prepared and started."""
-    spec = material.record.spec
-    # The first node of each role stands for the others.
-    first_of_role = {member.role: member.name for member in reversed(spec.members)}
-    for node in sorted(first_of_role.values()):
-        if "command" in (start := material.starts.get(node, {})):
-            if start["prepared"]:
-                yield f"Before its first start, {text(node)} is prepared with:\n\n{block(start['prepared'])}"
-            yield f"{text(node)} is started with:\n\n{block([start['shown']])}"
-            for path, content in start["files"].items():
-                yield f"Its {code(path.rpartition('/')[2])}:\n\n{block(content.splitlines())}"
-            if others := [
-                one.name for one in spec.members if first_of_role[one.role] == node and one.name != node
-            ]:
-                yield f"The other nodes of its role, each at its own address: {text(', '.join(others))}."
+    """Say how each server is prepared and started, and with which files."""
+    shown = distinct_parts(material.record.spec.names, material.starts)
+    if shown:
+        yield (
+            "Give each node a new folder beside this report, with the folders `home` and `data` in it. Its "
+            "commands run in `data`."
+        )
+    for part in shown:
+        node = text(part.node)
+        if part.what == "prepared":
+            opening = f"Before its first start, {node} is prepared with:"
+        elif part.what == "started":
+            opening = f"{node} is started with:"
+        else:
+            opening = f"{node} has the file {code(part.file)}:"
+        yield f"{opening}\n\n{block(part.text.splitlines())}"
+        if part.alike:
+            own = "its own address" if len(part.alike) == 1 else "their own addresses"
+            difference = f", with {own} in place of {part.address}" if part.has_address else ""
+            yield text(f"The same goes for {listed(part.alike)}{difference}.")
 
 
 def _describe_expected(material: Material) -> Iterator[str]:
@@ -390,12 +405,16 @@ def _describe_answer(event: WitnessEvent) -> str:
 
 def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
     """Yield the steps by which a maintainer can reproduce a real run by hand, and then the command for it."""
-    faults = _steps_of_faults(material, witness)
+    if material.record.spec.scenario:
+        faults = [fault.fault for fault in material.verdict.context.faults or ()]
+        scenario = ScenarioSteps(material.record, material.verdict.context, material.requests)
+        actions = list(map(text, scenario.in_words(None if witness.is_open else witness.moment)))
+    else:
+        faults = _steps_of_faults(material, witness)
+        actions = [*_steps_of_load(material), *faults, *_steps_of_final_requests(material)]
     steps = [
         _step_of_start(material),
-        *_steps_of_load(material),
-        *faults,
-        *_steps_of_final_requests(material),
+        *actions,
         "Look for the result above." if faults else "No fault is needed: look for the result above.",
     ]
     yield "\n".join(f"{number}. {step}" for number, step in enumerate(steps, 1))
@@ -403,7 +422,7 @@ def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
         yield what_is_needed(material.shrunk) or "It is not known yet which of the faults are needed."
     for node in material.struck_nodes:
         yield from _folder_steps(material, node)
-    yield _how_to_run_it(material)
+    yield from _how_to_run_it(material)
 
 
 def _step_of_start(material: Material) -> str:
@@ -465,18 +484,28 @@ def _is_compose_without_adapter(record: RunRecord) -> bool:
     return COMPOSE in record.spec.settings and not users_source_files
 
 
-def _how_to_run_it(material: Material) -> str:
+def _how_to_run_it(material: Material) -> Iterator[str]:
     needed = "With that installed"
     if COMPOSE in material.record.spec.settings:
         needed = "With that installed, and `plan.json` in the project's folder"
     elif material.starts or material.record.spec.endpoints:
         needed = "With that, the client library and the server installed"
-    return (
+    tool = (
         f"The test was run with splitbrain {text(material.record.splitbrain)}, a fault-injection tool for "
-        f"Linux that needs root or user namespaces. {needed}, "
-        "this runs the test again, and exits with 1 if the bug shows. Timing differs from run to run, so "
-        "that may take several tries:\n\n" + block([material.command])
+        f"Linux that needs root or user namespaces. {needed}"
     )
+    if not material.command:
+        yield (
+            f"{tool}, this runs the test again, and exits with 1 if the bug shows. Timing differs from run "
+            f"to run, so that may take several tries:\n\n{block([material.command_to_vary])}"
+        )
+        return
+    yield (
+        f"{tool}, this command in the report's folder repeats the test, and exits with 1 when the bug shows. "
+        f"Timing differs from run to run, so it makes several tries:\n\n{block([material.command])}"
+    )
+    if material.command_to_vary:
+        yield f"To try other options, start from this single run:\n\n{block([material.command_to_vary])}"
 
 
 def _replay_steps(material: Material) -> Iterator[str]:

@@ -112,15 +112,16 @@ def _steps(
         first, *others = group
         start = fault_contexts[first.id].began
         if not others:
-            yield _sentence(first, fault_contexts[first.id])
+            yield sentence_of_fault(first, fault_contexts[first.id])
             continue
         nodes = listed(sorted({node for record in (first, *others) for node in record.nodes}), "or")
-        begin, end = _phrases(first, nodes, "")
+        begin, end = phrases(first, nodes, "")
         yield f"From {start:.1f} s on, {len(others) + 1} times: {begin}, and {end}."
 
 
-def _sentence(record: FaultRecord, fault_context: StoredFault) -> str:
-    begin, end = _phrases(record, listed(record.nodes) if record.nodes else "the nodes", fault_context.effect)
+def sentence_of_fault(record: FaultRecord, fault_context: StoredFault) -> str:
+    """Return the instruction for one fault, with the times at which it began and ended."""
+    begin, end = phrases(record, listed(record.nodes) if record.nodes else "the nodes", fault_context.effect)
     moment = ""
     if point := point_of(record):
         call, _, path = point["effect"].partition(" ")
@@ -153,7 +154,8 @@ def _by_hand(name: str) -> tuple[str, ...]:
     return next((fault.by_hand for fault in (Stop, Upgrade) if fault.name == name), ())
 
 
-def _phrases(record: FaultRecord, nodes: str, effect: str) -> tuple[str, str]:
+def phrases(record: FaultRecord, nodes: str, effect: str) -> tuple[str, str]:
+    """Return how to begin a fault on `nodes` by hand, and how to end it, which may be ""."""
     method = f"`{record.fault.replace('-', '_')}`"
     if any(seen["action"] == "Maintain" for seen in record.evidence):
         return f"do on {nodes} what the adapter's method {method} does", ""
