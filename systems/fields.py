@@ -3,7 +3,8 @@
     def on_vote(self, src: str, txn: str, yes: bool) -> None
 
 accepts bodies with exactly the fields `txn`, a string, and `yes`, a boolean. A parameter with a default is
-optional. A parameter without a type, or with a non-JSON type, accepts any value.
+optional. A parameter without a type, or with a non-JSON type, accepts any value. So does any parameter of a
+record's handler, since the node has written that record itself.
 
 The contents of a peer's lists are trusted. Client requests are checked to the full depth of the annotation,
 so a handler with `value: list[tuple[str, int]]` gets pairs of a string and an integer.
@@ -21,6 +22,8 @@ import keyword
 import re
 from functools import cache
 from typing import TYPE_CHECKING, Any, NamedTuple
+
+from .request import restored
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -46,13 +49,22 @@ TYPES: Mapping[str, tuple[type, ...]] = {
 
 
 class Fields:
-    """The fields that one handler accepts: its parameters after the first `skip`."""
+    """The fields that one handler accepts: its parameters after the first `skip`.
 
-    def __init__(self, handler: Callable[..., None], skip: int) -> None:
+    `prefix` is that of the handler's name, which says where the fields come from.
+    """
+
+    def __init__(self, handler: Callable[..., None], skip: int, prefix: str = "on_") -> None:
         parameters = {_plain(p.name): p for p in list(inspect.signature(handler).parameters.values())[skip:]}
         self.types = {name: _text(parameter.annotation) for name, parameter in parameters.items()}
         """The annotation of each field, as text."""
-        self._types = {name: _types(text) for name, text in self.types.items()}
+        self._types = {name: () if prefix == "wrote_" else _types(text) for name, text in self.types.items()}
+        self._may_be_requests = {
+            name
+            for name, parameter in parameters.items()
+            if prefix != "serve_"
+            and (parameter.annotation is parameter.empty or "Request" in self.types[name])
+        }
         self._defaults = {name: p.default for name, p in parameters.items() if p.default is not p.empty}
         nested = {name: ast.parse(text, mode="eval").body for name, text in self.types.items() if "[" in text}
         self._inside = {name: _inside(annotation) for name, annotation in nested.items()}
@@ -79,7 +91,7 @@ class Fields:
 
     def _reader(self) -> Callable[[Body], tuple[Json, ...] | None]:
         names = list(self._types)
-        scope: dict[str, Any] = {"known": {"type", *names}, "NoneType": type(None)}
+        scope: dict[str, Any] = {"known": {"type", *names}, "NoneType": type(None), "restored": restored}
         lines = []
         tests = []
         for at, name in enumerate(names):
@@ -88,7 +100,9 @@ class Fields:
                 lines.append(f"  v{at} = body.get({name!r}, default{at})")
             else:
                 lines.append(f"  v{at} = body[{name!r}]")
-            if self._types[name]:
+            if name in self._may_be_requests:
+                lines.append(f"  if type(v{at}) is list: v{at} = restored(v{at})")
+            elif self._types[name]:
                 wrong = [f"type(v{at}) is not {each.__name__}" for each in self._types[name]]
                 if name in self._defaults:  # the default may have another type
                     wrong.append(f"v{at} is not default{at}")
@@ -122,16 +136,19 @@ class Handler(NamedTuple):
 
 @cache
 def handlers_of(node: type) -> dict[str, dict[str, Handler]]:
-    """Return a class's handlers by prefix and type."""
-    return {
+    """Return a class's handlers by prefix and type. `serve_final_read` is also listed as "final-read"."""
+    handlers = {
         prefix: {
             name.removeprefix(prefix): Handler(getattr(node, name), fields, fields.read)
             for name in dir(node)
             if name.startswith(prefix) and name != "serve_any"
-            for fields in [Fields(getattr(node, name), skip)]
+            for fields in [Fields(getattr(node, name), skip, prefix)]
         }
         for prefix, skip in (("on_", 2), ("serve_", 2), ("wrote_", 1))
     }
+    with_hyphens = {kind.replace("_", "-"): handler for kind, handler in handlers["serve_"].items()}
+    handlers["serve_"] = with_hyphens | handlers["serve_"]
+    return handlers
 
 
 def body_of(kind: str, fields: dict[str, Json]) -> dict[str, Json]:

@@ -35,6 +35,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from splitbrain.checkers.result import Violation
+from splitbrain.systems.request import advice_on_crash
 
 from ...agent.exits import is_crash, is_fatal_signal, is_unclean_stop, reason
 from ...backends.events import NodeExited
@@ -183,7 +184,8 @@ def crash(node: str, status: str, log: str, time: int | None, how: str = "") -> 
     evidence = {"node": node, "status": status, "log": log, "time": time}
     if how:
         evidence["how"] = how
-    return Violation("CRASH", f"{node} {how or 'exited unexpectedly'}: {status}.", evidence)
+    summary = f"{node} {how or 'exited unexpectedly'}: {status}. {advice_on_crash(status)}"
+    return Violation("CRASH", summary.rstrip(), evidence)
 
 
 def _rule_on_deliberate_stop(harm: Harm, node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str:
