@@ -3,10 +3,13 @@
 An account's opening balance is the one that `open-account` gave it, or else the first that was read. It
 counts only if it was known before any transfer of that account began. From then on:
 
-    unexpected-balance   a read returned what no choice of the transfers that had begun adds up to. So a read
-                         may be stale, but may not show a transfer that failed
+    unexpected-balance   a read returned what no choice of the debits and credits of the transfers that had
+                         begun adds up to. So a read may be stale, and may show a part of a transfer that is
+                         refused and undone, as in a saga
     wrong-balance        a final balance is not the result of all acknowledged and some timed-out transfers
     wrong-total          the final balances don't add up to the opening ones
+
+An account that is missing from a read's result counts as empty.
 
 A transfer that timed out may take effect between two final reads, and the total then only seems wrong. So in
 a bank that has one, a wrong total counts only if each account was read twice with the same result, and all of
@@ -33,12 +36,14 @@ if TYPE_CHECKING:
 
 @dataclass
 class _Account:
-    """The operations of one account, in the order of their invocations. None of them failed."""
+    """The operations of one account, in the order of their invocations. Only `attempts` has failed ones."""
 
     name: str = ""
     openings: list[Operation] = field(default_factory=list)
     transfers: list[Operation] = field(default_factory=list)
     reads: list[Operation] = field(default_factory=list)
+    attempts: list[Operation] = field(default_factory=list)
+    """All its transfers, also those that failed."""
 
     def opening(self) -> Operation | None:
         """Return the operation that tells the opening balance, if there is one."""
@@ -54,11 +59,26 @@ class _Account:
         balance: int = operation.value[1] if is_opening else operation.result.get(self.name, 0)
         return balance
 
+    def found_in(self, read: Operation) -> str:
+        """Return what a read found, as in "found 70 in a1"."""
+        if self.name not in read.result:
+            return f"got an answer in which {self.name} is missing"
+        return f"found {self.balance_in(read)} in {self.name}"
+
+    def start_in(self, opening: Operation) -> str:
+        """Return how the account began, as in "began with 100"."""
+        if opening.f != "open-account" and self.name not in opening.result:
+            return "was missing from its first read"
+        return f"began with {self.balance_in(opening)}"
+
+    def parts_of(self, transfer: Operation) -> list[int]:
+        """Return this account's debit and credit in a transfer. Only one to itself has both."""
+        move = transfer.value
+        return [sign * move["amount"] for side, sign in (("from", -1), ("to", 1)) if move[side] == self.name]
+
     def change_by(self, transfer: Operation) -> int:
         """Return what a transfer adds to this account: the amount if it receives, minus that if it pays."""
-        move = transfer.value
-        change: int = move["amount"] * ((move["to"] == self.name) - (move["from"] == self.name))
-        return change
+        return sum(self.parts_of(transfer))
 
     def final_reads(self, since: int) -> list[Operation]:
         return [read for read in self.reads if read.f == "final-read" and read.invoke > since]
@@ -77,6 +97,10 @@ class _FinalState(NamedTuple):
     @property
     def balance(self) -> int:
         return self.account.balance_in(self.last_read)
+
+    def in_words(self) -> str:
+        name = self.account.name
+        return f"{name}={self.balance}" if name in self.last_read.result else f"{name} is missing"
 
 
 def check_plain_bank(subject: Subject) -> Report:
@@ -138,13 +162,14 @@ def _check_total(
 def _accounts(operations: Sequence[Operation]) -> list[_Account]:
     accounts: dict[str, _Account] = defaultdict(_Account)
     for operation in operations:
-        if operation.status == "fail":
-            continue
-        if operation.f == "open-account":
-            accounts[operation.value[0]].openings.append(operation)
-        elif operation.f == "transfer":
+        if operation.f == "transfer":
             for name in {operation.value["from"], operation.value["to"]}:
-                accounts[name].transfers.append(operation)
+                accounts[name].attempts.append(operation)
+                if operation.status != "fail":
+                    accounts[name].transfers.append(operation)
+        elif operation.f == "open-account":
+            if operation.status != "fail":
+                accounts[operation.value[0]].openings.append(operation)
         elif operation.status == "ok":
             for name in set(operation.value):
                 accounts[name].reads.append(operation)
@@ -161,26 +186,30 @@ def _wrong_balances(
     # The possible balances, as inclusive ranges. `sums_with` adds those in which one more transfer has taken
     # effect: a change of -3 turns [(10, 10)] into [(7, 7), (10, 10)].
     possible = [(start, start)]
-    not_begun = deque(account.transfers)
+    not_begun = deque(account.attempts)
     for read in sorted(account.reads, key=end_of):
         while not_begun and not_begun[0].invoke < end_of(read):
-            possible = sums_with(possible, account.change_by(not_begun.popleft()), budget)
+            for part in account.parts_of(not_begun.popleft()):
+                possible = sums_with(possible, part, budget)
         if read.invoke > end_of(opening) and not is_among(account.balance_in(read), possible):
+            left = "that" if account.name in read.result else "it empty"
             sentence = (
-                f"{named(read)} found {account.balance_in(read)} in {account.name}, which began with "
-                f"{start}. No choice of its transfers adds up to that, unless one is counted that failed, or "
-                "twice"
+                f"{named(read)} {account.found_in(read)}. That account {account.start_in(opening)}, and no "
+                f"choice of its transfers leaves {left}, unless one is counted twice"
             )
             yield Anomaly("unexpected-balance", sentence, read)
     if final_reads := account.final_reads(quiet_since):
-        yield from _wrong_final_balance(account, start, final_reads[-1], budget)
+        yield from _wrong_final_balance(account, opening, final_reads[-1], budget)
 
 
-def _wrong_final_balance(account: _Account, start: int, last: Operation, budget: Budget) -> Iterator[Anomaly]:
+def _wrong_final_balance(
+    account: _Account, opening: Operation, last: Operation, budget: Budget
+) -> Iterator[Anomaly]:
     """Yield an anomaly if an account's final read, `last`, has an impossible balance.
 
-    The balance must be `start` plus all acknowledged transfers, plus any subset of those that timed out.
+    It must be the opening balance plus all acknowledged transfers, plus any of those that timed out.
     """
+    start = account.balance_in(opening)
     timed_out = [transfer for transfer in account.transfers if transfer.status != "ok"]
     certain = start + sum(account.change_by(op) for op in account.transfers if op.status == "ok")
     possible = [(certain, certain)]
@@ -188,8 +217,8 @@ def _wrong_final_balance(account: _Account, start: int, last: Operation, budget:
         possible = sums_with(possible, account.change_by(transfer), budget)
     if not is_among(account.balance_in(last), possible):
         sentence = (
-            f"at the end, {named(last)} found {account.balance_in(last)} in {account.name}, but it began "
-            f"with {start}, and its acknowledged transfers leave {certain}"
+            f"at the end, {named(last)} {account.found_in(last)}, but it {account.start_in(opening)}, "
+            f"and its acknowledged transfers leave {certain}"
         )
         if timed_out:
             sentence += f". The {len(timed_out):,} that timed out can't make up the difference"
@@ -211,7 +240,7 @@ def _were_held_at_once(finals: Sequence[_FinalState]) -> bool:
 
 def _wrong_total(finals: Sequence[_FinalState], expected: int, transfers: Sequence[Operation]) -> Anomaly:
     total = sum(final.balance for final in finals)
-    balances = ", ".join(f"{final.account.name}={final.balance}" for final in finals)
+    balances = ", ".join(final.in_words() for final in finals)
     sentence = f"the final balances add up to {total}, but the bank began with {expected} ({balances})"
     last_reads = [final.last_read for final in finals]
     blamed = max(last_reads, key=lambda read: read.invoke)

@@ -48,6 +48,11 @@ GIVE_UP_SECONDS = 10.0
 class PlainBank(Workload):
     """Money moves between the accounts a0, a1 and so on of each bank. A transfer may be refused.
 
+    A read may show the debit or the credit of any transfer that has begun, with or without the other half.
+    That includes a transfer that is refused and undone, as in a saga. At the end, each transfer must be whole
+    if it was acknowledged, undone if it was refused, and either if it timed out. A wrong total is read again
+    until the system's `recovery` has passed. An account that is missing from an answer counts as empty.
+
     With `lifetime=0` no bank is ever replaced. Add `banks=1` for a store that has one fixed set of accounts.
     """
 
@@ -59,7 +64,7 @@ class PlainBank(Workload):
     optional_functions = (OPEN_ACCOUNT,)
     same_operations_as = "bank"
     options = {"banks": 4, "accounts": 4, "opening": 100, "lifetime": 128}
-    cannot_show = "stale reads; a transfer that is half done only for a while; an overdraft"
+    cannot_show = "stale reads; a transfer that is half done for a while, or done and undone; an overdraft"
 
     def __init__(self) -> None:
         self._totals: dict[Any, int] = {}

@@ -4,7 +4,8 @@ The rule gets the operations of one bank (`facts`). A transfer has the value `{"
 read has a list of accounts and returns their balances, and `open-account` has `[account, balance]`. The rule
 yields the name of each anomaly, with the read at which it shows:
 
-    unexpected-balance   a balance is not the opening one plus any subset of the transfers that had begun
+    unexpected-balance   a balance is not the opening one plus any subset of the debits and credits of the
+                         transfers that had begun, whether they failed or not
     wrong-balance        a final balance is not the opening one plus all ok transfers and some timed-out ones
     wrong-total          the final balances don't add up to the opening ones
 
@@ -49,7 +50,7 @@ def plain_bank(facts: Facts) -> Iterator[Found]:
             continue  # its opening balance was not known before its transfers began
         opening_balance = _balance(opening, name)
         later_reads = [read for read in own_reads if read.invoke > end(opening)]
-        yield from _unexpected_balances(facts, name, opening_balance, own_transfers, later_reads)
+        yield from _unexpected_balances(facts, name, opening_balance, later_reads)
 
         final_reads = [read for read in own_reads if read.f == "final-read" and read.invoke > quiet_since]
         if not final_reads:
@@ -108,16 +109,14 @@ def _opening(facts: Facts, name: str, reads: Sequence[Operation]) -> Operation |
     return candidates[0] if len(candidates) == 1 and candidates[0].status == "ok" else None
 
 
-def _unexpected_balances(
-    facts: Facts, name: str, start: int, transfers: Sequence[Operation], reads: Sequence[Operation]
-) -> Iterator[Found]:
-    """Yield each read whose balance no subset of the transfers that began before its end explains."""
+def _unexpected_balances(facts: Facts, name: str, start: int, reads: Sequence[Operation]) -> Iterator[Found]:
+    """Yield each read whose balance no parts of the transfers that began before its end explain."""
     possible = {start}
-    events = [(transfer.invoke, transfer) for transfer in transfers]
+    events = [(transfer.invoke, transfer) for transfer in facts.of("transfer")]
     events += [(int(end(read)), read) for read in reads]
     for _, operation in sorted(events, key=lambda event: event[0]):
         if operation.f == "transfer":
-            possible = _sums(facts, possible, [_change(operation, name)])
+            possible = _sums(facts, possible, _parts(operation, name))
         elif _balance(operation, name) not in possible:
             yield "unexpected-balance", operation
 
@@ -159,9 +158,14 @@ def _payer_and_payee(transfer: Operation) -> list[str]:
 
 def _change(transfer: Operation, name: str) -> int:
     """Return what a transfer adds to an account, which is negative for the one that pays."""
+    return sum(_parts(transfer, name))
+
+
+def _parts(transfer: Operation, name: str) -> list[int]:
+    """Return a transfer's credit if the account receives it, and its debit if the account pays."""
     payer, payee = _payer_and_payee(transfer)
     amount: int = shaped(transfer, transfer.value.get("amount"), int)
-    return (amount if name == payee else 0) - (amount if name == payer else 0)
+    return [amount] * (name == payee) + [-amount] * (name == payer)
 
 
 def _balance(operation: Operation, name: str) -> int:

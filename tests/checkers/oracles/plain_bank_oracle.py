@@ -1,7 +1,7 @@
 """A bank whose accounts are read one by one, by trying every choice of transfers.
 
-A read shows the opening balance with any transfers that had begun. The final reads show all acknowledged
-transfers, and any of the others. Where they agree over two rounds, they have the opening total.
+A read shows the opening balance with any debits and credits of the transfers that had begun. The last reads
+show all acknowledged transfers, and any that timed out. If two rounds agree, they have the opening total.
 """
 
 from tests.checkers.oracles.clients import end, play, subsets
@@ -60,11 +60,16 @@ def allows(_model, history):
     final = {}
     for read in reads:
         ((name, found),) = read.result.items()
-        choices = subsets([transfer for transfer in transfers if transfer.invoke < end(read)])
+        begun = [one.value for one in history if one.f == "transfer" and one.invoke < end(read)]
+        parts = [move["amount"] for move in begun if move["to"] == name]
+        parts += [-move["amount"] for move in begun if move["from"] == name]
+        if all(OPENING + sum(seen) != found for seen in subsets(parts)):
+            return False
         if read.f == "final-read":
             final[name] = found
             acknowledged = sum(transfer.status == "ok" for transfer in transfers)
+            choices = subsets([transfer for transfer in transfers if transfer.invoke < end(read)])
             choices = [done for done in choices if sum(one.status == "ok" for one in done) == acknowledged]
-        if all(balance(name, done) != found for done in choices):
-            return False
+            if all(balance(name, done) != found for done in choices):
+                return False
     return sum(final.values()) == OPENING * len(ACCOUNTS)
