@@ -13,6 +13,7 @@ from __future__ import annotations
 import math
 import re
 import shlex
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
@@ -48,7 +49,6 @@ EXCUSE = f"splitbrain findings excuse $? --store {STORE} {SINCE}"
 SSH_KEY, KNOWN_HOSTS = "SPLITBRAIN_SSH_KEY", "SPLITBRAIN_KNOWN_HOSTS"
 """The secrets with which a job logs in to SSH hosts."""
 NIGHT_SECONDS = 1800.0
-USUAL_PYTHON = "3.12"
 WHEEL_TAGS = re.compile(r"-(?P<python>\w+(?:\.\w+)*)-(?P<abi>\w+)-(?P<platform>[\w.]+)\.whl(?:$|[\[#?])")
 """The end of a wheel's name says where it installs, as in `-cp311-cp311-linux_x86_64.whl`."""
 JOB_PLATFORM = re.compile(r"any|(?:many)?linux\w*_x86_64")
@@ -115,11 +115,11 @@ class Job:
 
     @property
     def python(self) -> str:
-        """The version of Python for the job. A wheel with compiled code installs only on its own."""
+        """The user's version of Python, or that of a wheel with compiled code, which needs its own."""
         tags = WHEEL_TAGS.search(self.install)
         if tags and (version := re.match(r"cp3(\d+)", tags["python"])):
             return f"3.{version[1]}"
-        return USUAL_PYTHON
+        return f"3.{sys.version_info.minor}"
 
     @property
     def image(self) -> str:

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from splitbrain.histories import build_history
+from splitbrain.systems.external import External
+from splitbrain.systems.program import Program
 
 from ..errors import UsageError
 from ..faults.base import not_promised
@@ -20,6 +22,7 @@ from ..simulation.programs import with_hash_seed
 from ..simulation.simulate import SimulatedOutcome, simulate
 from ..spec.resolve import Resolved, resolve
 from ..support.hash_seed import SETTING, hash_seed_of, is_pinned
+from ..support.python import PYTHON, other_python
 from ..verdict import Verdict, conclude
 from .compatibility import compare, effects_of
 from .file import Expectation, Replay
@@ -115,6 +118,7 @@ def recorded(case: RunSpec, title: str = "") -> tuple[Replay, SimulatedOutcome]:
     bugs = f" with {' and '.join(case.bugs)}" if case.bugs else ""
     replayed = Replay(
         title=title or f"{case.system.rpartition('/')[2]}{bugs}: {summary}",
+        python=PYTHON,
         case=case,
         expect=Expectation(assessment.kinds, summary, outcome.trace.digest(), failed),
         effects=effects_of(outcome),
@@ -147,7 +151,7 @@ def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition
     remarks = list(outcome.remarks)
     same = digest == replayed.expect.trace
     if not same:
-        remarks.append(_differing(replayed, case, digest))
+        remarks.append(_differing(replayed, case, resolved, digest))
         gone = [*sorted(set(replayed.effects) - set(occurred))]
         new = [*sorted(set(occurred) - set(replayed.effects))]
         if gone:
@@ -160,11 +164,16 @@ def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition
     return Repetition(case, outcome, assess(resolved, outcome), same, remarks)
 
 
-def _differing(replayed: Replay, case: RunSpec, digest: str) -> str:
+def _differing(replayed: Replay, case: RunSpec, resolved: Resolved, digest: str) -> str:
+    runs_programs = any(issubclass(node, External | Program) for node in resolved.classes.values())
     if case.bugs != replayed.case.bugs:
         why = "it was recorded with other seeded bugs"
     elif SETTING in case.settings and not is_pinned(seed := hash_seed_of(case.settings)):
         why = f"it was recorded with PYTHONHASHSEED={seed}, which this process does not have"
+    elif python := other_python(replayed.python or PYTHON):
+        why = python
+    elif runs_programs and not replayed.python:
+        why = f"the code, a library or Python is not the one with which splitbrain {replayed.splitbrain} ran"
     else:
         why = f"the code was changed since splitbrain {replayed.splitbrain} recorded it"
     return (

@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
 
 from ..errors import UsageError, meant
+from ..support.python import for_our_python
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator
@@ -217,5 +218,5 @@ def hide_passwords() -> None:
             hidden[shown] = url
     # The restarted command has the variable set, so it never restarts again.
     if hidden and HIDDEN not in os.environ:
-        environment = {**os.environ, HIDDEN: json.dumps(hidden)}
+        environment = {**for_our_python(os.environ), HIDDEN: json.dumps(hidden)}
         os.execve(sys.executable, [sys.executable, *words[1:]], environment)  # noqa: S606  this very command

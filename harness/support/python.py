@@ -2,10 +2,15 @@
 
 `python -m` and `python -c` look there first, so an adapter named `redis.py` would stand in for the library.
 The agent can't import this module. It starts its Pythons with `-I`, which has the same effect.
+
+Under pipx, the variables such as `PYTHONPATH` are meant for other Pythons, and could keep ours from working.
+So they are hidden while one of ours starts, and put back as soon as it imports splitbrain. Programs under
+test inherit them, and the folders of `PYTHONPATH` come last in `sys.path`.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import sys
 from contextlib import contextmanager
@@ -13,9 +18,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
 SAFE_PATH, SET_BY_US = "PYTHONSAFEPATH", "splitbrain"
+HEEDED = (SAFE_PATH, "PYTHONHASHSEED")
+HIDDEN = "SPLITBRAIN_PYTHON_VARIABLES"
+"""The variable that holds the hidden ones, as JSON, while one of our Pythons starts."""
+
+_hidden_names: set[str] = set()
 
 
 def heed_environment() -> None:
@@ -27,7 +37,28 @@ def heed_environment() -> None:
     if "-E" in options and os.name == "posix":
         options.remove("-E")
         words = [sys.executable, *options, *sys.orig_argv[-len(sys.argv) :]]
-        os.execv(sys.executable, words)  # noqa: S606  this very command
+        _hidden_names.update(name for name in os.environ if name.startswith("PYTHON") and name not in HEEDED)
+        os.execve(sys.executable, words, for_our_python(os.environ))  # noqa: S606  this very command
+
+
+def for_our_python(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return an environment in which to start one of our own Pythons."""
+    others = {name: value for name, value in environment.items() if name not in _hidden_names}
+    return others | _holder_of_hidden()
+
+
+def _holder_of_hidden() -> dict[str, str]:
+    hidden = {name: os.environ[name] for name in sorted(_hidden_names) if name in os.environ}
+    return {HIDDEN: json.dumps(hidden)} if hidden else {}
+
+
+def restore_hidden_variables() -> None:
+    """Put back the variables that were hidden from this Python, or from a child that has started."""
+    hidden = json.loads(os.environ.pop(HIDDEN, "{}"))
+    os.environ.update(hidden)
+    _hidden_names.update(hidden)
+    folders = map(os.path.abspath, filter(None, hidden.get("PYTHONPATH", "").split(os.pathsep)))
+    sys.path += [folder for folder in folders if folder not in sys.path]
 
 
 def python_command(*words: str, is_sent_path: bool = True) -> list[str]:
@@ -37,7 +68,11 @@ def python_command(*words: str, is_sent_path: bool = True) -> list[str]:
     if this process imports from there too, as after `python -m`.
     """
     keeps_folder = not is_sent_path and os.path.realpath(os.curdir) in map(os.path.realpath, sys.path)
-    return [sys.executable, *([] if keeps_folder else ["-P"]), *words]
+    command = [sys.executable, *([] if keeps_folder else ["-P"]), *words]
+    if holder := _holder_of_hidden():
+        unsetting = [word for name in sorted(_hidden_names) for word in ("-u", name)]
+        return ["/usr/bin/env", *unsetting, f"{HIDDEN}={holder[HIDDEN]}", *command]
+    return command
 
 
 @contextmanager
@@ -50,6 +85,9 @@ def safe_spawning() -> Iterator[None]:
     """
     if Path(sys.argv[0]).name == "splitbrain":
         os.environ.setdefault(SAFE_PATH, SET_BY_US)
+    os.environ.update(_holder_of_hidden())
+    for name in _hidden_names:
+        os.environ.pop(name, None)
     try:
         yield
     finally:
@@ -61,5 +99,6 @@ def end_safe_spawning() -> None:
 
     A worker calls this when it has started.
     """
+    restore_hidden_variables()
     if os.environ.get(SAFE_PATH) == SET_BY_US:
         del os.environ[SAFE_PATH]

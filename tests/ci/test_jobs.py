@@ -371,3 +371,8 @@ def test_a_job_with_hosts_logs_in_and_installs_the_server_there(provider, capsys
 def test_a_job_installs_each_of_several_packages_for_one_program(capsys):
     assert main(["ci", "github", "patroni", *INSTALL, "--output=-"]) == 0
     assert re.search(r"install .*patroni .*python3-etcd", capsys.readouterr().out)
+
+
+@pytest.mark.parametrize("service", ["github", "gitlab", "container"])
+def test_a_job_has_the_python_of_its_user(written, service):
+    assert set(re.findall(r"\b3\.\d+", written(service, "kv").out)) == {f"3.{sys.version_info.minor}"}

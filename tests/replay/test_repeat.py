@@ -64,6 +64,13 @@ def test_another_trace_of_the_same_code_names_the_version_that_recorded_it(stale
     assert repetition.assessment.kinds == ("LIN",)
 
 
+def test_another_trace_under_another_python_does_not_blame_the_code(stale):
+    changed = replace(stale, python="3.9", expect=replace(stale.expect, trace="0" * 32))
+    remark = repeat(changed).remarks[0]
+    assert f"recorded with Python 3.9, and this is {record(stale.case).python}," in remark
+    assert "the code was changed" not in remark
+
+
 def test_effects_that_came_or_went_since_are_told(stale):
     changed = replace(
         stale,
