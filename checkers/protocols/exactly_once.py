@@ -7,6 +7,8 @@ repeats the note when it recovers that effect. The violations:
     LOST   its client got an answer but no node executed it; or its client got no answer because it was sent
            to a server that was known to be down
 
+A request may be executed after its answer, so a run waits for that at its end (`runner/executions.py`).
+
 For the second case of LOST the balancer notes `routed {key, to}`, `ejected {server}` and `readmitted
 {server}`. A client's timeout alone is not a loss, because a balancer can't know that a server is about to
 crash.

@@ -38,6 +38,8 @@ class RealScenarioDriver(ScenarioDriver):
         if self._director.recorded(run.spec).closing:  # the steps may have ruled it out
             self._let_replicas_catch_up()
             self.close()
+        else:
+            self.wait_for_executions()
         self.wait_for_nodes_to_stay_up()
         run.record(cut=run.ending.cut or run.stopped, busy=run.machine.load())
         return run.ending_so_far()

@@ -79,6 +79,7 @@ class ScenarioDriver(ScriptDriver):
         run = self.run
         if run.ending.healed is not None and not (run.stopped or run.phases.cut_short):
             self._send_all()
+        self.wait_for_executions()
         run.record(cut=run.ending.cut or run.stopped)
         return run.ending_so_far()
 

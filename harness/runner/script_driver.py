@@ -32,5 +32,6 @@ class ScriptDriver(Driver):
             "recovery", lambda now: run.look(now) or (now >= end and phases.interpreter.done), by=(end,)
         )
         phases.drain()
+        self.wait_for_executions()
         run.record(cut=run.stopped)
         return run.ending_so_far()

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from ..api import check_not_loading
@@ -134,6 +135,8 @@ class Cluster(Clients):
             # that a bug prefers, and so change the scenario.
             spec = prepare(run_options(subject.name, asked)).spec
             spec = replace(spec, bugs=tuple(bug.name for bug in named_bugs(subject.system, listed(bugs))))
+            if not spec.settings.get("preemption"):  # the test may then share globals with its service
+                spec = replace(spec, copies_services=UNSET)
             resolved = resolve(spec)
             set_up = set_up_for(resolved.system, spec.on, faults) if is_real else None
         if is_adapter(resolved.system) and operation_timeout is None:

@@ -6,9 +6,9 @@
 A simulated event loop alone would miss executors and blocking clients, so sockets and threads are simulated,
 and asyncio's own loop runs on them. In detail:
 
-- Modules. A node imports the program anew each time it starts. Other installed libraries are imported once,
-  and shared by all nodes. If such a library holds a node's data, or starts a thread when it is imported, the
-  run is refused: add the library to `packages`.
+- Modules. A node imports the program anew each time it starts, and also the file of its class
+  (`own_copy.py`). Other installed libraries are imported once, and shared by all nodes. If such a library
+  holds a node's data, or starts a thread when it is imported, the run is refused: add it to `packages`.
 - Hashes. The setting `hash_seed` (default 0) is used as `PYTHONHASHSEED`. Runs and replay files record it.
 - TCP sends lost data again, and blocks a sender that is 256 kB ahead. When a node is killed, its peers see
   the connection closed and then reset. After a power cut they hear nothing at all. With some seeds, a read

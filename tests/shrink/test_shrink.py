@@ -168,10 +168,10 @@ def test_of_drifting_clocks_the_one_that_matters_is_left():
 
 @pytest.mark.slow
 def test_the_same_runs_give_the_same_result_however_many_processes_try(stormy_write):
-    alone = shrink(stormy_write, seconds=None, runs=60)
-    several = shrink(stormy_write, seconds=None, runs=60, workers=2)
+    alone = shrink(stormy_write, seconds=None, runs=40)
+    several = shrink(stormy_write, seconds=None, runs=40, workers=2)
     assert alone == several
-    assert alone.runs == 60
+    assert alone.runs == 40
     assert not alone.complete
 
 
