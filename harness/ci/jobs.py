@@ -13,7 +13,6 @@ from __future__ import annotations
 import math
 import re
 import shlex
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
@@ -22,6 +21,7 @@ from zlib import crc32
 from ..errors import UNKNOWN
 from ..plugins.allowed_code import allowing
 from ..servers.endpoints import PASSWORD
+from ..support.python import PYTHON
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -119,7 +119,7 @@ class Job:
         tags = WHEEL_TAGS.search(self.install)
         if tags and (version := re.match(r"cp3(\d+)", tags["python"])):
             return f"3.{version[1]}"
-        return f"3.{sys.version_info.minor}"
+        return PYTHON
 
     @property
     def image(self) -> str:

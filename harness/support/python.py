@@ -20,12 +20,21 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+PYTHON = f"3.{sys.version_info.minor}"
 SAFE_PATH, SET_BY_US = "PYTHONSAFEPATH", "splitbrain"
 HEEDED = (SAFE_PATH, "PYTHONHASHSEED")
 HIDDEN = "SPLITBRAIN_PYTHON_VARIABLES"
 """The variable that holds the hidden ones, as JSON, while one of our Pythons starts."""
 
 _hidden_names: set[str] = set()
+
+
+def other_python(recorded: str) -> str:
+    """Return why a run may not repeat if it was recorded with another version of Python, or ""."""
+    version = ".".join(recorded.split(".")[:2])
+    if version == PYTHON:
+        return ""
+    return f"it was recorded with Python {version}, and this is {PYTHON}, so the code need not have changed"
 
 
 def heed_environment() -> None:

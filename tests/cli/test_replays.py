@@ -116,7 +116,9 @@ def test_a_simulated_run_is_shrunk_into_its_own_directory_and_repeated_to_the_by
     write_record(
         RunDirectory(first.run), replace(record, outcome=replace(record.outcome, trace="of older code"))
     )
-    assert "This run went differently" in splitbrain("replay", first.run).err
+    assert "the code has changed since" in splitbrain("replay", first.run).err
+    write_record(RunDirectory(first.run), replace(read_record(RunDirectory(first.run)), python="3.9.2"))
+    assert "recorded with Python 3.9, and this is" in splitbrain("replay", first.run).err
     shrunk = splitbrain("shrink", first.run, "--runs", 150)
     assert shrunk.code == 1
     assert (first.run / "shrunk-LIN.json").exists()
