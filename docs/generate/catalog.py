@@ -24,6 +24,7 @@ from splitbrain.spec.workload_options import defaults_of
 from splitbrain.systems.earlier_names import attribute_of
 from splitbrain.workloads import values
 
+from . import requests
 from .environment import variables
 from .markdown import (
     assignments,
@@ -190,7 +191,11 @@ def _workloads() -> str:
             "source": source_link(workload.__module__),
         }
         rows = [row for row in facts.items() if row[1]]
-        sections += [f"## {name}", table(("what it does", workload.summary), rows)]
+        sections += [
+            f"## {name}",
+            table(("what it does", workload.summary), rows),
+            *requests.section(name, workload),
+        ]
     return page(
         "Workloads",
         paragraph(
@@ -214,6 +219,7 @@ def _workloads() -> str:
             ("kind", "the system then also gets"),
             [(f"`{kind}`", said) for kind, said in values.KINDS.items()],
         ),
+        *requests.INTRODUCTION,
         *sections,
     )
 

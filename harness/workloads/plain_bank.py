@@ -48,6 +48,8 @@ GIVE_UP_SECONDS = 10.0
 class PlainBank(Workload):
     """Money moves between the accounts a0, a1 and so on of each bank. A transfer may be refused.
 
+    An account begins with the balance that its first read shows, unless an adapter has `open_account`.
+
     A read may show the debit or the credit of any transfer that has begun, with or without the other half.
     That includes a transfer that is refused and undone, as in a saga. At the end, each transfer must be whole
     if it was acknowledged, undone if it was refused, and either if it timed out. A wrong total is read again

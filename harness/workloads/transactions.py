@@ -72,7 +72,10 @@ def other_step_values(takes: Collection[str]) -> Change:
 
 
 class Bank(Workload):
-    """Money moves between the accounts of a group, and clients also read all balances."""
+    """Money moves between the accounts a0, a1 and so on of a group, and clients also read all balances.
+
+    Balances begin at 0, and may be negative. An account that is missing from an answer counts as empty.
+    """
 
     name = "bank"
     summary = "transfers between accounts, and atomic reads of all balances"

@@ -12,17 +12,8 @@ from splitbrain.runner.prepare import prepare
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.options import RunOptions
-from tests.workloads.reach import commands, containers, coordination, jobs, keys, maelstrom, transactions
+from tests.workloads.reach.cases import BROKEN, CORRECT
 
-CASES = [
-    case
-    for module in (commands, containers, coordination, jobs, keys, maelstrom, transactions)
-    for node in vars(module).values()
-    if getattr(node, "__module__", "") == module.__name__ and "cases" in vars(node)
-    for case in node.cases
-]
-CORRECT = [case for case in CASES if not case.anomaly]
-BROKEN = [case for case in CASES if case.anomaly]
 SECONDS = 5
 SEEDS = range(1, 5)
 

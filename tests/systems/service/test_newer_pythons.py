@@ -14,7 +14,7 @@ def since(minor):
 @since(14)
 @pytest.mark.parametrize("version", [6, 7])
 def test_uuids_rise_within_a_process_and_repeat_with_the_seed(scripts, version):
-    script = f"import uuid\nfor _ in range(50): print(uuid.uuid{version}())"
+    script = f"import uuid\nfor _ in range(50): print(uuid.uuid{version}(), flush=True)"
     printed = scripts(script, script).run().printed
     assert scripts(script, script).run().printed == printed
     assert all(lines == sorted(lines) for lines in printed.values())
@@ -31,7 +31,7 @@ def test_a_set_of_eager_tasks_has_one_order(scripts):
                 begun.append(1)
                 await asyncio.sleep(1)
             tasks = {asyncio.create_task(work()) for _ in range(20)}
-            print(len(begun), [task.get_name() for task in tasks])
+            print(len(begun), [task.get_name() for task in tasks], flush=True)
         asyncio.run(main())
     """
     printed = scripts(script).run().printed
@@ -48,10 +48,11 @@ def test_a_program_keeps_its_own_descriptors_variables_and_contexts(scripts):
         buffer = bytearray(3)
         os.environ["OWN"] = "1"
         os.reload_environ()
-        print(os.readinto(reading, buffer), bytes(buffer[:2]), os.environ["OWN"])
+        print(os.readinto(reading, buffer), bytes(buffer[:2]), os.environ["OWN"], flush=True)
         variable = contextvars.ContextVar("variable", default="lost")
         variable.set("kept")
-        threading.Thread(target=lambda: print(variable.get()), context=contextvars.copy_context()).start()
+        show = lambda: print(variable.get(), flush=True)
+        threading.Thread(target=show, context=contextvars.copy_context()).start()
     """
     assert scripts(script).run().printed["n1"] == ["2 b'ab' 1", "kept"]
 
