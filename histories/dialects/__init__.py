@@ -23,6 +23,7 @@ disagreement is the very bug that we look for. It may only order the suggestions
     stated.py          what the user has stated, and the log lacks
     unused_options.py  what the user has stated, and can have no effect
     translation.py     records and a reading -> native entries; ends.py decides which calls never ended
+    layouts.py         the fields that each function uses; plain_rows.py translates ordinary rows in bulk
     replaced.py        writes that answer with the value that they replaced, or with a total
     log.py             all of these in order: `Log`
     quoting.py         the lines of a witness, as the log has them

@@ -338,7 +338,7 @@ class Guess:
     def words_of(self, path: str, calls: Iterable[GuessedCall]) -> Counter[str]:
         """Count how often each value, as text, occurs in a field of the answers to these operations."""
         words = self.table.words(path)
-        return Counter(words[call.answer] for call in calls if call.answer is not None)
+        return Counter([words[call.answer] for call in calls if call.answer is not None])
 
     def words_of_found_values(self, path: str, calls: Iterable[GuessedCall]) -> set[str]:
         """Return the values, as text, that a field has in those of the `calls` that read some value.
@@ -377,6 +377,8 @@ class Guess:
 
     def stated_meaning(self, path: str, word: str, function: str = ANY) -> str | None:
         """Return what the user says that a word means: WORD, FIELD:WORD or FUNCTION:FIELD:WORD."""
+        if not self.names.words and self.names.null is None:
+            return self.stated_reading.meaning(path, word, function)
         words = dict.fromkeys([word, word.partition(":")[0], *[ANY] * (not vocabulary.is_no_error(word))])
         if word in ("true", "false"):  # the log may spell it as Python or a spreadsheet does
             words = dict.fromkeys([word, word.title(), word.upper(), *words])

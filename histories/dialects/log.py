@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..builder import EXAMPLE_ENTRY, HistoryBuilder
+from ..builder_fast_path import Successes
 from ..errors import HOW_TO_CONVERT, HistoryError, NoHistoryError
 from ..history import NEVER, NO_TIME, OK, STATUSES
 from ..time_order import by_time
@@ -159,8 +160,11 @@ class Log:
         self._refuse_problems()
         translation = Translation(self.table, self.reading, self._data_types, is_log=self.format == "log")
         builder = HistoryBuilder(self.source)
-        for line, entry in translation.entries():
-            builder.add(line, entry)
+        for entries in translation.entries():
+            if isinstance(entries, Successes):
+                builder.add_successes(entries)
+            else:
+                builder.add(*entries)
         history = translation.times.filled_in(builder.finish(self._keyed, self._notes, self._data_types))
         self.records_by_process = translation.records_by_process
         has_lines = (

@@ -29,17 +29,14 @@ ANSWERS_OF = "answers of"
 """Marks a completion whose value is a previous value or a total, with the log's function."""
 
 
-def with_checked_answers(
-    entries: Iterable[Entry], roles: Mapping[str, Mapping[str, Sequence[str]]], remarks: list[str]
-) -> Iterator[Entry]:
-    """Yield a history's entries, with the writes that return a previous value or a total made checkable.
+def make_checkable(entries: Sequence[Entry], roles: Mapping[str, Mapping[str, Sequence[str]]]) -> list[str]:
+    """Rewrite the entries of the writes that return a previous value or a total, and return remarks on that.
 
     For example, a write of v that returned the old value o becomes the cas [o, v]. `roles` has the log's
-    fields by operation name and role. Remarks for the user are appended to `remarks`.
+    fields by operation name and role.
     """
-    every = list(entries)
     said = dict[str, None]()
-    answered = list(_answered(every))
+    answered = list(_answered(entries))
     comparisons = [each for each in answered if vocabulary.kind_of(each.function) == "cas"]
     for function, invocation, completion, _ in answered:
         if vocabulary.kind_of(function) == "add":
@@ -52,8 +49,7 @@ def with_checked_answers(
     has_flag = any(hint.fits(path) for path in outcomes for hint in (FLAGS["applied"], COUNT))
     if line := _compare(comparisons, has_flag=has_flag):
         said[Doubt(f"the outcome of the cas at line {line} contradicts the value that it found")] = None
-    remarks += filter(None, said)
-    yield from every
+    return list(filter(None, said))
 
 
 class _Answered(NamedTuple):

@@ -7,11 +7,13 @@ Fields without a role stay with their operation as `unread`.
 from __future__ import annotations
 
 from collections import Counter
+from functools import cached_property
 from math import isfinite
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ..answers import TRANSFER
 from ..builder import FINAL_MARKS, NEMESIS, show
+from ..bulk import once_for_each, picked
 from ..conventions import is_acknowledgement
 from ..errors import HOW_TO_CONVERT, Caveat, Doubt, LimitingConvention
 from ..history import LAST
@@ -20,19 +22,22 @@ from ..readers.rows import Row
 from ..readers.source import Entry
 from ..readers.spellings import settle_spellings
 from ..readers.times import UNITS, StampTable
-from ..unread import Field, Translated
+from ..unread import Translated
 from . import vocabulary
 from .ends import Ends
 from .guess_frame import functions_of
 from .guess_times import stamps_of
-from .reading import ANY, PUT_IF_ABSENT, ROLES, SKIP, VERSIONED_PUT
-from .records import FLAG_WORDS, word_of
-from .replaced import ANSWERS_OF, with_checked_answers
+from .layouts import Layout, layout_of, object_in, unread_in
+from .plain_rows import plain_rows, successes_of
+from .reading import PUT_IF_ABSENT, SKIP, VERSIONED_PUT
+from .records import word_of
+from .replaced import ANSWERS_OF, make_checkable
 from .unchecked import UncheckedAnswers
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
+    from ..builder_fast_path import Successes
     from .reading import Reading
     from .records import LogRecord, Table
 
@@ -61,7 +66,21 @@ class Outcomes:
 
     def by_field(self, number: int, function: str) -> tuple[StatedMeaning, ...]:
         """Return the outcome that each field of a record states, the one that takes priority first."""
-        words = (function, *(column[number] for column in self._columns.values()))
+        return self._of_words((function, *[column[number] for column in self._columns.values()]))
+
+    def of_all(self, functions: Sequence[str]) -> list[StatedMeaning]:
+        """Return what `decisive` does for each record of the log, given the function of each."""
+        words = list(zip(functions, *self._columns.values(), strict=True))
+        return once_for_each(lambda each: self._of_words(each)[0], words)
+
+    def of_each(self, numbers: Sequence[int], function: str) -> list[tuple[StatedMeaning, ...]]:
+        """Return what `by_field` does for each of some records of one function."""
+        columns = (picked(column, numbers) for column in self._columns.values())
+        return once_for_each(self._of_words, list(zip([function] * len(numbers), *columns, strict=True)))
+
+    def _of_words(self, words: tuple[str, ...]) -> tuple[StatedMeaning, ...]:
+        """Return the outcomes that a function's name and the word of each field after it state."""
+        function = words[0]
         if words not in self._known:
             outcome_words = [
                 (meaning, path, word)
@@ -79,21 +98,6 @@ def _rank(outcome_word: StatedMeaning) -> tuple[float, bool]:
     return PRECEDENCE.index("error") + 0.5 if yields else PRECEDENCE.index(meaning), word in ZERO_WORDS
 
 
-class _Layout(NamedTuple):
-    """The fields of one function."""
-
-    fields: Mapping[str, list[str]]
-    """The fields that have each role, such as "result", in this kind of operation."""
-    unread: list[Field]
-    shared: frozenset[str]
-    """The fields that other functions use. Go writes their zero values for this one too."""
-    opened: frozenset[str]
-    """The fields whose members are fields too, in the records that have an object there."""
-    request: str | None
-    answer: str | None
-    """The objects that a user's model gets whole, because they hold more than a value."""
-
-
 class Translation:
     """The entries of one log. After `entries`, the attributes complete its history."""
 
@@ -109,7 +113,8 @@ class Translation:
         """Whether a delete that found no value can be checked as a cas."""
         self._unchecked = UncheckedAnswers(table, reading)
         self._outcomes = Outcomes(table, reading)
-        self._layouts: dict[str, _Layout] = {}
+        self._functions = functions_of(table, reading)
+        self._layouts: dict[str, Layout] = {}
         self._expected: dict[int, Any] = {}
         """By process, what its latest cas expects."""
         self._assumed: Counter[str] = Counter()
@@ -135,19 +140,20 @@ class Translation:
         field_units = [self._reading.units.get(path) for path in self._reading.fields(role)]
         return UNITS[(field_units[0] if field_units else None) or known[0]] if known else 1
 
-    def entries(self) -> Iterator[Entry]:
+    def entries(self) -> Iterator[Entry | Successes]:
         """Yield the native entries. Raises `HistoryError` for a record that doesn't fit the reading."""
-        rows = self._rows()
+        rows = self._plain_rows() or self._rows()
         self.remarks += settle_spellings(rows)
         self.clients.number(rows)
         self.by_line = len({row.line for row in rows}) == len(rows)
         has_deletes = any(vocabulary.kind_of(function) == "delete" for function in self._layouts)
         self._has_cas = self._has_cas and has_deletes and all(map(self._goes_with_cas, rows))
-        entries = self._operations(rows) if self.is_whole else self._events(rows)
+        entries: Iterable[Entry | Successes] = self._operations(rows) if self.is_whole else self._events(rows)
         fields = (layout.fields for layout in self._layouts.values())
         if self._has_cas or any(each["previous"] or each["total"] for each in fields):
             roles = {function: layout.fields for function, layout in self._layouts.items()}
-            entries = with_checked_answers(entries, roles, self.remarks)
+            entries = list(entries)
+            self.remarks += make_checkable([each for each in entries if isinstance(each, Entry)], roles)
         yield from entries
         self.remarks += self._unchecked.remarks()
         if self._assumed:
@@ -171,6 +177,26 @@ class Translation:
             is_plain and not self._layout(row.function).fields["version"]
         )
 
+    @cached_property
+    def _decisive(self) -> list[StatedMeaning]:
+        """The outcome of each record, in a log of whole operations."""
+        return self._outcomes.of_all(self._functions)
+
+    def _plain_rows(self) -> list[Row]:
+        """Return what `_rows` does if every record is a plain whole operation, but sooner; or else []."""
+        functions = dict.fromkeys(self._functions)
+        if not self.is_whole or SKIP in functions or "" in functions:
+            return []
+        meanings = [meaning for meaning, _, _ in self._decisive]
+        if SKIP in meanings or "invoke" in meanings:
+            return []
+        layouts = {function: self._layout(function) for function in functions}
+        rows = plain_rows(self._table, self._functions, meanings, layouts)
+        for number in (row.number for row in rows if row.spellings):
+            row = rows[number]
+            rows[number] = row._replace(spellings=self._spellings(self._table.records[number], row.function))
+        return rows
+
     def _rows(self) -> list[Row]:
         table = self._table
         reading = self._reading
@@ -182,9 +208,7 @@ class Translation:
         invoked: dict[Any, str] = {}
         rows = []
         skipped = []
-        for number, (record, named) in enumerate(
-            zip(table.records, functions_of(table, reading), strict=True)
-        ):
+        for number, (record, named) in enumerate(zip(table.records, self._functions, strict=True)):
             client = clients[number]
             function = named or invoked.get(word_of(client), "")
             is_bare = names_both and named != SKIP and not vocabulary.kind_of(named)
@@ -213,12 +237,12 @@ class Translation:
             self.remarks.append(self._remark_on_skipped(skipped))
         return rows
 
-    def _layout(self, function: str) -> _Layout:
+    def _layout(self, function: str) -> Layout:
         if function not in self._layouts:
-            self._layouts[function] = _layout_of(self._table, self._reading, function)
+            self._layouts[function] = layout_of(self._table, self._reading, function)
         return self._layouts[function]
 
-    def _values(self, record: LogRecord, layout: _Layout, meaning: str) -> dict[str, Any]:
+    def _values(self, record: LogRecord, layout: Layout, meaning: str) -> dict[str, Any]:
         fields = record.fields
         role_fields = layout.fields
         found = {}
@@ -316,6 +340,7 @@ class Translation:
                     }
                     yield Entry(row.line, given_up)
                 running.add(row.fields["process"])
+                self.records_by_process.setdefault(row.fields["process"], []).append([row.number])
                 yield self._invocation(row, self.times.placeholder(stamp))
             else:
                 if row.fields["process"] in running:
@@ -323,15 +348,33 @@ class Translation:
                 running.discard(row.fields["process"])
                 yield self._completion(row, self.times.placeholder(stamp))
 
-    def _operations(self, rows: list[Row]) -> Iterator[Entry]:
-        """Yield the entries of each row, with each client's rows in the order of time."""
+    def _operations(self, rows: list[Row]) -> Iterator[Entry | Successes]:
+        """Yield the entries of each row, with each client's rows in the order of time.
+
+        Neighbouring rows that need no rule but the simplest are yielded together.
+        """
         ends = Ends(self._table, self._reading, rows, self._outcomes)
         size = self._sizes["start" if self._reading.fields("start") else "end"]
         end_size = self._sizes["end"] if self._reading.fields("end") else size
-        for row, start, end, doubt in ends.in_order(end_size / size):
-            yield self._invocation(row, self.times.placeholder(_scaled(start, size)))
-            time = LAST if end is None else self.times.placeholder(_scaled(end, end_size))
-            yield self._completion(row, time, doubt)
+        timed = ends.in_order(end_size / size)
+        starts = self.times.placeholders(_all_scaled(timed.starts, size))
+        known = iter(
+            self.times.placeholders(_all_scaled([end for end in timed.ends if end is not None], end_size))
+        )
+        end_times = [LAST if end is None else next(known) for end in timed.ends]
+        for row in timed.rows:
+            self.records_by_process.setdefault(row.fields["process"], []).append([row.number])
+        successes, others = successes_of(
+            self._table, timed.rows, self._decisive, self._layouts, (starts, end_times)
+        )
+        done = 0
+        for place in sorted({*others, *timed.doubts}):
+            if done < place:
+                yield successes.part(done, place)
+            yield self._invocation(timed.rows[place], starts[place])
+            yield self._completion(timed.rows[place], end_times[place], timed.doubts.get(place))
+            done = place + 1
+        yield successes.part(done, len(rows))
         self.remarks += ends.remarks()
 
     def _begun(self, row: Row) -> tuple[str, Any]:
@@ -358,7 +401,6 @@ class Translation:
         layout = self._layout(row.function)
         function, value = self._begun(row)
         self._expected[row.fields["process"]] = row.fields.get("expected")
-        self.records_by_process.setdefault(row.fields["process"], []).append([row.number])
         entry = {"process": row.fields["process"], "type": "invoke", "value": value, "time": time}
         entry |= {"f": function} if function else {}
         entry |= {"key": row.fields["key"]} if "key" in row.fields else {}
@@ -367,8 +409,8 @@ class Translation:
             for name in layout.fields["mark"]
             if name in FINAL_MARKS and name in record.fields
         }
-        unread = {} if self.is_whole else _unread(record, layout, "request")
-        return Entry(row.line, Translated(entry, unread, _object(record, layout.request)))
+        unread = {} if self.is_whole else unread_in(record, layout, "request")
+        return Entry(row.line, Translated(entry, unread, object_in(record, layout.request)))
 
     def _completion(self, row: Row, time: int | None, doubt: str | None = None) -> Entry:
         """Return the completion of a row. With a `doubt` its outcome is unknown, for that reason."""
@@ -399,8 +441,8 @@ class Translation:
             entry["error"] = None
         if meaning in ("ok", "absent", "mismatch") and (layout.answer is None or self._has_built_in_model):
             self._unchecked.note(row, layout.fields, meaning, entry)
-        whole = _object(record, layout.answer) if is_answered else None
-        return Entry(row.line, Translated(entry, _unread(record, layout, "entry"), whole))
+        whole = object_in(record, layout.answer) if is_answered else None
+        return Entry(row.line, Translated(entry, unread_in(record, layout, "entry"), whole))
 
     def _answer(self, row: Row, record: LogRecord, meaning: str, *, is_outcome: bool) -> dict[str, Any]:
         """Return the type of a completion with its value."""
@@ -487,90 +529,5 @@ def _scaled(stamp: float, size: int) -> float:
     return whole * size + round((stamp - whole) * size)
 
 
-def _object(record: LogRecord, path: str | None) -> Any:
-    value = None if path is None else record.fields.get(path)
-    return value if isinstance(value, dict) else None
-
-
-def _unread(record: LogRecord, layout: _Layout, part: str) -> dict[Field, Any]:
-    """Return the fields of a record that have no role, with their values, to keep with the operation.
-
-    Unless `part` is "entry", the record's top-level fields count as belonging to the request.
-    """
-    fields = record.fields
-    unread = {}
-    for field in layout.unread:
-        value = fields.get(field.name)
-        is_opened = type(value) is dict and field.name in layout.opened
-        if value is not None and (value or field.name not in layout.shared) and not is_opened:
-            flag = (
-                FLAG_WORDS.get(value.lower()) if type(value) is str and record.spellings is not None else None
-            )
-            located = field if field.part != "entry" or part == "entry" else Field("request", field.name)
-            unread[located] = value if flag is None else flag == "true"
-    return unread
-
-
-def _layout_of(table: Table, reading: Reading, function: str) -> _Layout:
-    fields = {role: reading.fields(role, function or ANY) for role in ROLES}
-    used = {path for role, paths in fields.items() if role != "none" for path in paths}
-    if function != "transfer":  # Go logs the zero values of a transfer's fields with each read
-        fields |= {role: [] for role in TRANSFER}
-    elif any(fields[role] for role in TRANSFER):  # a field that repeats the amount is no result
-        fields["result"] = [path for path in fields["result"] if path not in fields["argument"]]
-    values = used - {*fields["function"], *fields["event"]}
-    is_native = fields["client"] == ["process"] and fields["event"] == ["type"]
-    unread = [
-        Field(vocabulary.side(path), path)
-        for path in table.paths
-        if path not in used and not (is_native and path in ("index", "node"))
-        if not table.holds_only_objects(path) and not any(path.startswith(f"{each}.") for each in values)
-    ]
-    shared = frozenset(path for path, roles in reading.roles.items() if set(roles.values()) != {"none"})
-    return _Layout(
-        fields, unread, shared, frozenset(filter(table.is_opened, table.paths)), *whole_objects(table)
-    )
-
-
-_WHOLES = (
-    (
-        ("input", "request"),
-        (vocabulary.FUNCTION, vocabulary.KEY, vocabulary.VALUE, vocabulary.EXPECTED, vocabulary.NEW),
-    ),
-    (
-        ("output", "response", "result", "ret"),
-        (
-            vocabulary.VALUE,
-            vocabulary.RESULT,
-            vocabulary.ERROR,
-            vocabulary.FLAGS["unknown"],
-            vocabulary.FLAGS["found"],
-        ),
-    ),
-)
-"""For requests and then for answers: the usual names of the whole object, and those of its ordinary fields.
-
-An object with only such fields holds just a value.
-"""
-
-
-def whole_objects(table: Table) -> list[str | None]:
-    """Return the log's fields with the whole request and the whole answer, for a user's own model.
-
-    Each is None unless it is an object that holds more than a value.
-    """
-    return [_richer_object(table, names, hints) for names, hints in _WHOLES]
-
-
-def _richer_object(table: Table, names: tuple[str, ...], hints: tuple[vocabulary.Hint, ...]) -> str | None:
-    for path in table.paths:
-        if vocabulary.plain(path) in names:
-            inner = (each for each in table.paths if each.rpartition(".")[0] == path)
-            usual = ("found", "exists", "unknown", "timeout")
-            if any(
-                not any(hint.exactly(each) for hint in hints)
-                and vocabulary.plain(vocabulary.last_name(each)) not in usual
-                for each in inner
-            ):
-                return path
-    return None
+def _all_scaled(stamps: list[float], size: int) -> list[float]:
+    return stamps if size == 1 else [_scaled(stamp, size) for stamp in stamps]

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from ..dialects.vocabulary import plain
@@ -36,8 +37,13 @@ class Spelled(dict[str, Any]):
         self.spellings: dict[str, str] = {}
         for name, value, text in cells:
             self[name] = value
-            if _is_scalar(value) and text != _usual(value):
+            if is_unusual(value, text):
                 self.spellings[name] = text
+
+
+def is_unusual(value: Any, text: str) -> bool:
+    """Return whether a cell is a number, a flag or null that JSON spells differently."""
+    return type(value) is not str and _is_scalar(value) and text != _usual(value)
 
 
 def _is_scalar(value: Any) -> bool:
@@ -55,7 +61,7 @@ def _distinct(value: Any) -> Any:
 
 def settle_spellings(rows: Sequence[Row]) -> Iterator[str]:
     """Turn the cells that are strings into strings, and yield a remark for each kind of decision."""
-    if not any(row.spellings for row in rows):
+    if not any(map(attrgetter("spellings"), rows)):
         return
     for field, plural in (("key", "keys"), ("process", "clients")):
         several = {value: texts for value, texts in _by_value(rows, field).items() if texts[1:]}
