@@ -12,7 +12,16 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from ..values import ANYTHING, same, show
-from .base import ILLEGAL, Call, Model, cannot_begin, changed_complaint, is_integer, unapplied_complaint
+from .base import (
+    ILLEGAL,
+    NOTHING,
+    Call,
+    Model,
+    cannot_begin,
+    changed_complaint,
+    is_integer,
+    unapplied_complaint,
+)
 
 
 class VersionedKv(Model):
@@ -46,6 +55,10 @@ class VersionedKv(Model):
 
     def is_observer(self, call: Call) -> bool:
         return call.f == "get" or not call.applied
+
+    def state_after(self, call: Call) -> Any:
+        shows_state = call.f == "get" and _is_versioned(call.result) and call.result[0] is not None
+        return tuple(call.result) if shows_state else NOTHING
 
     def step(self, state: Any, call: Call) -> Any:
         version, value = state

@@ -54,6 +54,9 @@ def longest_prefix(
 
     `stuck` is the position of the operation that no order explains. Returns None if no order is found in
     time.
+
+    Raises:
+        BudgetExceeded: the time ran out while the order was replayed.
     """
     for _ in range(MAX_TRIES):
         blamed = history[bisect_left(history.invoke, stuck)]
@@ -78,7 +81,8 @@ def longest_prefix(
             [] if is_untested else [at for each in (result.certificate or {})["keys"] for at in each["order"]]
         )
         operations = {history.invoke[index]: history[index] for index in before}
-        return _replayed(operations, order, *model.starting(model.initial if initial is UNSET else initial))
+        started, state = model.starting(model.initial if initial is UNSET else initial)
+        return _replayed(operations, order, started, state, budget)
     return None
 
 
@@ -112,8 +116,11 @@ def _until(history: History, indices: Sequence[int], end: int) -> History:
     )
 
 
-def _replayed(operations: dict[int, Operation], order: Sequence[int], model: Model, initial: Any) -> Prefix:
+def _replayed(
+    operations: dict[int, Operation], order: Sequence[int], model: Model, initial: Any, budget: Budget
+) -> Prefix:
     def after(state: Any, each: Operation) -> Any:
+        budget.check()  # one step may copy a whole set
         process = each.process if model.by_process else None
         return model.step(
             state, Call(each.f, each.value, each.result, each.status == "ok", each.applied, process)

@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from benchmarks.made_up_stores import history_of
-from splitbrain.checkers.budget import Budget
+from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.linearizability.check import check_linearizable
+from splitbrain.checkers.linearizability.explain.prefix import longest_prefix
 from splitbrain.checkers.linearizability.fast import banks
 from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.search import optimistic
@@ -82,3 +83,20 @@ def test_transactions_get_one_optimistic_search(monkeypatch):
     monkeypatch.setattr(optimistic, "PATIENCE_STEPS", 0)
     assert proved("multi-register", history_of("multi-register", 60, clients=3))[0].valid is True
     assert len(begun) == 1
+
+
+def test_the_witness_of_a_store_with_versions_does_not_grow_with_the_history():
+    result, _ = proved("versioned-kv", history_of("versioned-kv", 1_000, broken=True, seed=1))
+    assert len(result.certificate["operations"]) < 20
+
+
+def test_replaying_the_order_before_a_violation_keeps_to_the_budget():
+    history = build_history(history_of("grow-set", 300, broken=True, seed=1))
+    model = MODELS["grow-set"]()
+    stuck = check_linearizable(history, model).violations[0].evidence["stuck"]
+    steps = []
+    step = model.step
+    model.step = lambda *arguments: steps.append(arguments) or step(*arguments)
+    with pytest.raises(BudgetExceeded):
+        longest_prefix(history, model, stuck, Budget(50, clock=lambda: len(steps)))
+    assert len(steps) == 50
