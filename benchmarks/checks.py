@@ -5,6 +5,8 @@
 
     sizes       valid histories of up to a million operations (`made_up_histories.py`)
     porcupine   six models, from a correct and a broken store, with and without timeouts (`made_up_stores/`)
+    long        three of those models with 100,000 operations
+    own         four models as users would write them (`own_model.py`)
     models      every registered model, from a correct store with timeouts
 
 Each seed gives one history, which is checked once. A time is the processor time of the whole command, so
@@ -38,7 +40,7 @@ import saved_results
 from compare import OURS, Used, package, run
 from machine import machine
 from made_up_histories import as_json_lines, container, list_append, register
-from made_up_stores import STORES, history_of
+from made_up_stores import OWN_STORES, STORES, history_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -50,6 +52,9 @@ TIMEOUTS_PERCENT = 2
 QUADRATIC = ("comments", "monotonic-rows")
 """Each read lists all rows, so these get a tenth of the operations."""
 COMPARED = ("cas-register", "kv", "versioned-register", "multi-register", "counter", "bank")
+LONG_OPERATIONS = 100_000
+COMPARED_WHEN_LONG = ("kv", "versioned-register", "bank")
+OWN_MODELS = Path(__file__).resolve().with_name("own_model.py")
 VERDICTS = {0: "VALID", 1: "INVALID"}
 SLOWEST_MODELS_SHOWN = 3
 
@@ -73,10 +78,12 @@ SIZES = (
 )
 
 
-def of_store(model: str, percent: int, store: str) -> Case:
-    operations = OPERATIONS // 10 if model in QUADRATIC else OPERATIONS
+def of_store(model: str, percent: int, store: str, operations: int = OPERATIONS) -> Case:
+    name = f"{model} {percent} {store}{' long' * (operations == LONG_OPERATIONS)}"
+    operations //= 10 if model in QUADRATIC else 1
     lines = partial(history_of, model, operations, percent / 100, broken=store == "broken")
-    return Case(f"{model} {percent} {store}", lines, ("--model", model), is_correct=store == "correct")
+    option = f"{OWN_MODELS}:{model}" if model in OWN_STORES else model
+    return Case(name, lines, ("--model", option), is_correct=store == "correct")
 
 
 class Seeds(tuple[Used, ...]):
@@ -170,10 +177,12 @@ def sizes(measured: Measurements, _asked: argparse.Namespace) -> Iterator[Sequen
         yield case.name, ours.verdicts, *ours.times, f"{max(used.megabytes for used in ours):.0f}"
 
 
-def porcupine(measured: Measurements, asked: argparse.Namespace) -> Iterator[Sequence[str]]:
+def beside_porcupine(
+    compared: Iterable[str], operations: int, measured: Measurements, asked: argparse.Namespace
+) -> Iterator[Sequence[str]]:
     yield "model", "store", "timeouts", "verdict", "median (s)", "slowest (s)", "Porcupine's median (s)"
-    for model, store, percent in product(COMPARED, ("correct", "broken"), (0, TIMEOUTS_PERCENT)):
-        case = of_store(model, percent, store)
+    for model, store, percent in product(compared, ("correct", "broken"), (0, TIMEOUTS_PERCENT)):
+        case = of_store(model, percent, store, operations)
         if not measured.wants(case):
             continue
         command = [*shlex.split(asked.porcupine), model] if asked.porcupine else []
@@ -197,7 +206,13 @@ def models(measured: Measurements, _asked: argparse.Namespace) -> Iterator[Seque
         yield f"the other {len(others)}", together.verdicts, *together.times
 
 
-TABLES = {"sizes": sizes, "porcupine": porcupine, "models": models}
+TABLES = {
+    "sizes": sizes,
+    "porcupine": partial(beside_porcupine, COMPARED, OPERATIONS),
+    "long": partial(beside_porcupine, COMPARED_WHEN_LONG, LONG_OPERATIONS),
+    "own": partial(beside_porcupine, OWN_STORES, OPERATIONS),
+    "models": models,
+}
 
 
 def as_markdown(rows: Iterator[Sequence[str]]) -> str:

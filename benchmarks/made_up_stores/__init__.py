@@ -25,6 +25,7 @@ from .data_types import (
     Transactions,
     Versions,
 )
+from .own import BoundedQueue, Config, Stock
 from .services import Etcd, JepsenTest, Kafka, Leases, Log, Rows, Service, Watches
 from .store import CLIENTS, Line, Store
 
@@ -69,6 +70,13 @@ STORES: dict[str, Callable[[], Store]] = {
     "echo": partial(Service, "echo"),
     "unique-ids": partial(Service, "generate"),
 }
+OWN_STORES: dict[str, Callable[[], Store]] = {
+    "Texts": STORES["kv"],
+    "Stock": Stock,
+    "BoundedQueue": BoundedQueue,
+    "Config": Config,
+}
+"""By the name of its class in `own_model.py`, the store for each model that a user might write."""
 
 
 def history_of(
@@ -83,7 +91,7 @@ def history_of(
     """Return the lines of a history, in which the share `timeouts` of the operations gets no answer."""
     first = operations * 4 // 5
     forgotten = range(first, first + FORGOTTEN_OPERATIONS * broken)
-    recorded = Clients(STORES[model](), operations, timeouts, forgotten, seed)
+    recorded = Clients((STORES | OWN_STORES)[model](), operations, timeouts, forgotten, seed)
     if timeouts:  # without a fault, a missing echo is a violation
         recorded.lines.append({"process": "nemesis", "type": "info", "f": "start", "time": 0})
     recorded.run(clients)
