@@ -19,6 +19,7 @@ In reading order:
 All else gives the same verdicts sooner, or serves another way of calling:
 
     fast/                          near-linear algorithms, one for each data type; begin with registers.py
+    scheduler.py                   which key gets the time
     search/choose.py               the other searches, and when each gets its turn
     explain/                       witnesses of each data type, and their sentences
     online.py, growing.py          a history that is still being written

@@ -11,7 +11,8 @@ timeouts must have moved (`fast/shortfalls.py`). A few cells with a few values c
 may stay undecided.
 
 Valid histories have dead ends too, and windows cost too much to try at each. So when the search first seems
-stuck, it tries only two cheap refutations: a long window with few states, and the count of a bank's money.
+stuck, it tries only two cheap refutations: a long window with few states, and the count of a bank's money. A
+user's model also gets a count of the timeouts (`by_number.py`).
 
 Searches poll their budget, instead of being interrupted by a signal, so that tests can control the clock.
 Only the order of keys depends on time: a slow one is put off until the others are decided.
