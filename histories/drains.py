@@ -14,10 +14,14 @@ no other dequeue is known to have consumed.
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from .errors import HistoryError
 from .history import FAIL, INFO, OK, Draft
 from .keys import identity
-from .parts import Part, made_of, part_of
+
+if TYPE_CHECKING:
+    from .parts import Part
 
 DRAIN = "drain"
 EXHAUSTED = ("exhausted", "empty")
@@ -32,11 +36,14 @@ def without_drains(draft: Draft, source: str) -> Draft:
     """
     if DRAIN not in draft.function_numbers:
         return draft
+    from .parts import made_of  # late, since the check of a small file must be quick
+
     return made_of(draft, [part for row in range(len(draft.f)) for part in _parts(draft, row, source)])
 
 
 def _parts(draft: Draft, row: int, source: str) -> list[Part]:
     """Return an operation as it is, or the parts of a drain."""
+    from .parts import part_of
 
     def dequeue(place: int, element: object = None) -> Part:
         return part_of(draft, row, place)._replace(f="dequeue", result=element)

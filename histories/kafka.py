@@ -18,10 +18,11 @@ from typing import TYPE_CHECKING, Any
 
 from .errors import Caveat, HistoryError
 from .history import OK, Draft, History, Lines
-from .parts import Part, made_of, part_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+
+    from .parts import Part
 
 
 OF_LOGS = frozenset({"send", "poll", "txn"})
@@ -78,6 +79,8 @@ def as_logs(history: History) -> History:
 
 def by_log(draft: Draft, source: str) -> Draft:
     """Return the draft with an operation for each send, and for each log that a poll returned."""
+    from .parts import made_of  # late, since the check of a small file must be quick
+
     parts: list[Part] = []
     polled: dict[int, dict[str, Any]] = defaultdict(dict)
     subscribed = "subscribe" in draft.functions
@@ -103,6 +106,8 @@ def _continued(part: Part, last: dict[str, Any]) -> Part:
 
 
 def _parts(draft: Draft, row: int, source: str) -> Iterator[Part]:
+    from .parts import part_of
+
     known = draft.status[row] == OK
     places = count()
 
