@@ -23,8 +23,8 @@ highlight_language = "text"
 SIDEBAR = {
     "Start": "docs/install docs/tutorial/README docs/jepsen docs/results docs/verdicts",
     "Check": "docs/histories docs/transactions docs/models",
-    "Test": "docs/servers docs/faults docs/ssh docs/running-systems docs/applications docs/maelstrom"
-    " docs/simulation docs/searching docs/pytest docs/ci",
+    "Test": "docs/servers docs/eventual-consistency docs/faults docs/ssh docs/running-systems"
+    " docs/applications docs/maelstrom docs/simulation docs/searching docs/pytest docs/ci",
     "Reference": "docs/reference/commands/README docs/reference/api/README docs/reference/catalog/README"
     " docs/reference/formats docs/reference/limits docs/reference/glossary",
     "Project": "docs/bugs-found docs/benchmarks docs/design CONTRIBUTING CHANGELOG",

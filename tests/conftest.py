@@ -33,6 +33,7 @@ DEBIAN_PACKAGES = {
     "mysqld": "mysql-server",
     "nft": "nftables",
     "node": "nodejs",
+    "ovsdb-server": "openvswitch-common",
     "ps": "procps",
     "psql": "postgresql",
     "qemu-system-x86_64": "qemu-system-x86",

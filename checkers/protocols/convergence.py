@@ -53,7 +53,15 @@ class Convergence(Property):
         """Require final reads, without which the replicas' state is unknown."""
         if last_reads(run):
             return ""
-        return f"No key was read {CONVERGENCE_NS // SECOND} s or more after the last write and fault"
+        if any(each.f == "add" for each in run.operations):
+            return (
+                "The workloads `set` and `set-full` compare the replicas themselves, so leave `convergence` "
+                "out of `checked_properties`. It checks reads and writes of keys, and this run had none"
+            )
+        return (
+            "`convergence` needs the final reads of the workload `sessions`. For a set, use `set-full`. "
+            f"No key was read {CONVERGENCE_NS // SECOND} s or more after the last write and fault"
+        )
 
 
 def last_reads(run: Run) -> dict[Any, list[ClientOperation]]:

@@ -79,6 +79,19 @@ class Pair(One):
         return db.role()[0] == "master" or None
 
 
+class CutOffReplica(Pair):
+    """Its replica serves stale reads while it is cut off, and catches up afterwards."""
+
+    tolerates = ("partition",)
+    recovery = 4.0
+
+
+class PromptReplica(CutOffReplica):
+    """It wrongly claims that no read is stale."""
+
+    checked_properties = ("linearizable",)
+
+
 class Routed(Pair):
     """Its clients always ask the primary."""
 

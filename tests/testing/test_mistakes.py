@@ -12,7 +12,17 @@ from splitbrain.plugins import registry
 from splitbrain.testing import Cluster, IdleStep, NeverHappened
 from splitbrain.testing.arguments import check_operation
 from tests.testing import redis_adapters
-from tests.testing.redis_adapters import Hesitant, Locking, Misspelt, OfTexts, One, Pair, Routed
+from tests.testing.redis_adapters import (
+    CutOffReplica,
+    Hesitant,
+    Locking,
+    Misspelt,
+    OfTexts,
+    One,
+    Pair,
+    PromptReplica,
+    Routed,
+)
 
 pytestmark = pytest.mark.filterwarnings("error::splitbrain.testing.IdleStep")
 
@@ -171,7 +181,7 @@ def test_an_answer_of_a_dead_node_is_refused():
 @on_redis
 def test_at_reaches_its_node_although_the_client_finds_the_leader(tmp_path):
     with Cluster("redis-sentinel", operation_timeout=1, directory=tmp_path) as cluster:
-        cluster.call("add", "set", 1)
+        cluster.call("add", "set", 1, at=cluster.leader())
         assert "replica" in cluster.wait(cluster.invoke("add", "set", 2, at="redis2")).error
         cluster.kill("redis3")
         assert cluster.wait(cluster.invoke("add", "set", 3, at="redis3")).outcome == "fail"
@@ -207,3 +217,20 @@ def test_a_wait_for_a_leader_tells_what_each_node_answered_and_never_says_valid(
 def wait_for_another_leader(cluster):
     cluster.call("add", "set", 1)
     cluster.leader(other_than=cluster.leader(), within=1)
+
+
+@on_redis
+def test_a_final_read_in_the_middle_of_a_scenario_may_be_stale():
+    with Cluster(CutOffReplica) as cluster:
+        cluster.isolate("n2")
+        cluster.call("add", "set", 1, at="n1")
+        assert cluster.call("final-read", "set", at="n2") == []
+
+
+@on_redis
+def test_but_not_if_the_system_claims_to_be_linearizable():
+    cluster = Cluster(PromptReplica).start()
+    cluster.isolate("n2")
+    cluster.call("add", "set", 1, at="n1")
+    cluster.call("final-read", "set", at="n2")
+    assert cluster.violations()

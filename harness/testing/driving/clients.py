@@ -13,6 +13,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.checkers.models.workloads import GSet
+
 from ...backends.capabilities import is_adapter
 from ...errors import UsageError
 from ...faults.interventions import Removal
@@ -23,6 +25,7 @@ from ...servers.adapter import Servers
 from ...simulation.administration import Administration
 from ...support.durations import as_seconds
 from ...support.server_records import ADAPTERS_MISTAKE
+from ...workloads.sets import SetWorkload
 from ..arguments import OddValue, check_operation, odd_value_behind, written_values
 from ..failures import CallMisusedError
 from ..idle_steps import Place
@@ -69,6 +72,8 @@ class Clients(Faults):
                 raise UsageError(f"{node} takes no operations; clients ask {', '.join(self.served)}.")
         if at is None and must_succeed and self._adapter_finds_the_leader and self.system.leaders:
             self.leader(self.served)  # during an election, its client might try a dead node and give up
+        if f == "final-read" and self._may_read_stale_sets:
+            f = "read"
         run = self._run
         operation = Operation(run.invoke(f, key, value, nodes, must_succeed=must_succeed), run.history)
         if is_adapter(self.system):
@@ -80,6 +85,18 @@ class Clients(Faults):
     @property
     def _adapter_finds_the_leader(self) -> bool:
         return issubclass(self.system, Servers) and self.system.finds_the_leader()
+
+    @property
+    def _may_read_stale_sets(self) -> bool:
+        """Whether a test's `final-read` of a set is sent as an ordinary read, which may be stale.
+
+        The reads that are really final follow after the test's block. A system that claims to be linearizable
+        has another model, and must answer a `final-read` with every element at any time.
+        """
+        workload = self._resolved.workload
+        can_read = "read" in workload.functions or issubclass(self.system, Servers)
+        is_set = issubclass(workload, SetWorkload) and type(self._resolved.model) is GSet
+        return is_set and can_read and self._closes()
 
     def wait(self, operation: Operation) -> Operation:
         """Let time pass until an operation has ended in any way, and return it."""

@@ -17,6 +17,7 @@ from ...judging.judge import DEFAULT_TIMEOUT
 from ...report.run_page import write_report
 from ...spec.record import read_record
 from ...verdict import Cause, Verdict
+from ...workloads.sets import SetWorkload
 from ..arguments import odd_value_behind
 from ..deploying import in_words
 from ..driven_failures import IF_MEANT
@@ -136,9 +137,19 @@ class RealEnding:
     def _violation(self) -> ViolationFound:
         text = self._in_words()
         if not any(map(self._showed_in_the_steps, self._verdict.checks)):
-            text += f"\n{IF_MEANT}"
+            text += f"\n{IF_MEANT}{self._about_added_elements()}"
         seed = self._record.spec.seed
         return ViolationFound(text, kinds=self.kinds, seed=seed, narrative=text, path=self._folder.path)
+
+    def _about_added_elements(self) -> str:
+        """Return a sentence that explains why a set has more elements than the test has added, or ""."""
+        lines = self._folder.history.read_text(encoding="utf-8").splitlines()[len(self._own_lines) :]
+        added = sum((line["type"], line["f"]) == ("ok", "add") for line in map(json.loads, lines))
+        if not added or not issubclass(self._resolved.workload, SetWorkload):
+            return ""
+        return (
+            f"\nsplitbrain added {added} of the elements after the block, to see that the nodes take writes."
+        )
 
     def _showed_in_the_steps(self, check: CheckResult) -> bool:
         """Return whether a check's violation already shows in the test's own steps.
