@@ -82,17 +82,17 @@ class TestCounts:
         }
 
     def not_tested(self) -> dict[str, list[str]]:
-        """Return the workloads and the faults of a real test that were in no valid run."""
+        """Return the workloads and the faults of a real test that were in no run with a verdict."""
         test = self.test
         if test.shares_machine or test.canary or test.bugs:
             return {}
         space = space_of(test)
-        valid = [run for run in self.real_runs if run.verdict == "valid"]
+        judged = [run for run in self.real_runs if run.verdict in ("valid", "invalid")]
         workloads = space.workloads if test.is_searched or test.workload else self.system.workloads
         faults = space.faults if test.is_searched else test.faults or ()
-        tested = {fault for run in valid for fault in (run.faults if run.tested is None else run.tested)}
+        tested = {fault for run in judged for fault in (run.faults if run.tested is None else run.tested)}
         return {
-            "workloads": sorted(set(workloads) - {run.workload for run in valid}),
+            "workloads": sorted(set(workloads) - {run.workload for run in judged}),
             "faults": [fault for fault in faults if split_aim(fault)[0] not in tested],
         }
 

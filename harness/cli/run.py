@@ -173,9 +173,15 @@ def show_run(
 
 def show_verdict(document: dict[str, Any], *, json_output: bool) -> None:
     """Print a verdict, given in its JSON form."""
+    from ..report.tested import without_known_values
     from ..report.verdict import render_verdict
 
-    emit(json.dumps(document, default=str) if json_output else render_verdict(document, verbose=is_verbose()))
+    if json_output:
+        emit(json.dumps(document, default=str))
+    else:
+        emit(
+            render_verdict(document if is_verbose() else without_known_values(document), verbose=is_verbose())
+        )
 
 
 def run_with_progress(

@@ -53,7 +53,7 @@ class CampaignLine(LiveLine):
     """The line on standard error while a campaign runs."""
 
     def campaign(self, *, runs: int, seconds: float, before: int, failures: int, left: float | None) -> None:
-        """Show a campaign's progress: finished runs, runs per second, failures and the time left.
+        """Show a campaign's progress: finished runs, their rate, failures and the time left.
 
         `before` of the `runs` were made before this process resumed the campaign. `left` is in seconds.
         """
@@ -61,9 +61,10 @@ class CampaignLine(LiveLine):
             self.say("running the canary, a seeded bug that must be detected", seconds)
             return
         rate = (runs - before) / seconds if seconds else 0.0
+        speed = f"{rate:.1f} runs/s" if rate >= 1 else f"{rate * MINUTE:.1f} runs/min"
         ends = "" if left is None else f"  {duration(left)} left"
         self.say(
-            f"{plural(runs, 'run')}  {rate:.1f} runs/s  {failures:,} failed{ends}",
+            f"{plural(runs, 'run')}  {speed}  {failures:,} failed{ends}",
             seconds,
             state=failures > 0,
         )

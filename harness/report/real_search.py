@@ -58,22 +58,26 @@ SHRINKING = (
 )
 
 
-def progress_line(*, seconds: float, runs: int, running: int, findings: int, seen: int) -> str:
-    """Return the state of a search as one line."""
-    return (
-        f"{seconds:5.0f} s  {plural(runs, 'run')} done, {running} in progress  "
-        f"{plural(seen, 'distinct behaviour')} seen  {plural(findings, 'finding')}"
-    )
+def progress_line(*, seconds: float, runs: int, running: int, findings: int, seen: int | None = None) -> str:
+    """Return the state of a search as one line. With `seen`, it counts the nodes' behaviours too."""
+    behaviours = "" if seen is None else f"{plural(seen, 'distinct behaviour')} seen  "
+    done = f"{plural(runs, 'run')} done, {running} in progress"
+    return f"{seconds:5.0f} s  {done}  {behaviours}{plural(findings, 'finding')}"
 
 
 def render_search(
-    verdict: RealSearch | Json, first: StoredVerdict | Json | None = None, *, is_foreign: bool = True
+    verdict: RealSearch | Json,
+    first: StoredVerdict | Json | None = None,
+    *,
+    is_foreign: bool = True,
+    verbose: bool = False,
 ) -> str:
     """Return the verdict of a search on real processes as text.
 
     `first` is the verdict of the run of its first finding, whose witness is shown. `is_foreign` says that the
     nodes are not written for splitbrain's runtime, so the suggested command shrinks the failure on real
-    processes. Otherwise it searches for the failure in simulation.
+    processes. Otherwise it searches for the failure in simulation. `verbose` adds what the nodes showed, and
+    the pairs of faults that were not tried.
     """
     verdict = typed(RealSearch, verdict)
     width = terminal_width()
@@ -81,7 +85,7 @@ def render_search(
     limits = _describe_limits(verdict, width)
     places = _places_to_look(verdict)
     if not verdict.violations:
-        tested = _describe_what_passed(verdict, width)
+        tested = _describe_what_passed(verdict, width, verbose=verbose)
         return joined([[*head, *tested, *limits], [*places, *_commands_without_findings(verdict)]])
     found, *others = verdict.violations
     sections = [
@@ -119,8 +123,8 @@ def _places_to_look(verdict: RealSearch) -> list[str]:
     return lines
 
 
-def _describe_what_passed(verdict: RealSearch, width: int) -> list[str]:
-    sentences = _describe_coverage(verdict)
+def _describe_what_passed(verdict: RealSearch, width: int, *, verbose: bool) -> list[str]:
+    sentences = _describe_coverage(verdict, verbose=verbose)
     if cut_off := verdict.cut_off:
         sentences.append(f"Not counted: {plural(cut_off, 'run')} that had not finished when the time was up.")
     return [line for sentence in sentences for line in wrap(sentence, width, GAP)]
@@ -197,7 +201,7 @@ def _brief(text: str) -> str:
     return printable(shorten(" ".join(text.split()), MAX_SUMMARY_CHARS))
 
 
-def _describe_coverage(verdict: RealSearch) -> list[str]:
+def _describe_coverage(verdict: RealSearch, *, verbose: bool) -> list[str]:
     """Return sentences on what a search without findings has tried and seen."""
     coverage = verdict.coverage
     if not coverage.workloads:
@@ -229,18 +233,16 @@ def _describe_coverage(verdict: RealSearch) -> list[str]:
             f"The search found {plural(coverage.crash_points, 'kind')} of disk operation at which a "
             f"crash might lose data, and has tested a crash at {coverage.crash_points_hit} of them so far."
         )
-    sentences += _not_reached(coverage)
+    sentences += _not_reached(coverage, verbose=verbose)
     sentences += filter(None, [not_covered(coverage.assertions)])
     last = coverage.last_new_run
     # The runs have not exhausted the system if their second half still showed something new.
     more = ", so a longer search may find more" if 2 * last > verdict.runs else ""
-    return [
-        *sentences,
-        f"The nodes showed {listed(seen)}. Run {last} was the last to show something new{more}.",
-    ]
+    showed = f"The nodes showed {listed(seen)}. " if verbose else ""
+    return [*sentences, f"{showed}Run {last} was the last to show something new{more}."]
 
 
-def _not_reached(coverage: RealCoverage) -> list[str]:
+def _not_reached(coverage: RealCoverage, *, verbose: bool) -> list[str]:
     missed = [f"No run that passed used the workload {name}." for name in coverage.workloads_not_reached]
     not_tested = coverage.not_tested
     unused = [
@@ -248,7 +250,7 @@ def _not_reached(coverage: RealCoverage) -> list[str]:
         *(name for name, count in coverage.faults.items() if not count),
     ]
     others = not_tested_in_words(replace(not_tested, faults=tuple(dict.fromkeys(unused))))
-    if pairs := [" with ".join(pair) for pair in coverage.pairs_not_reached]:
+    if verbose and (pairs := [" with ".join(pair) for pair in coverage.pairs_not_reached]):
         examples = ", ".join(pairs[:MAX_PAIRS_LISTED]) + (", ..." if len(pairs) > MAX_PAIRS_LISTED else "")
         missed.append(
             f"Some bugs need two faults together. Of {plural(coverage.pairs, 'such pair')}, the "

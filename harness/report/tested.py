@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import json
 from collections import defaultdict
-from typing import TYPE_CHECKING
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
@@ -12,12 +15,13 @@ from .documents.verdict import Exposure, NotTested, StoredFault
 from .text import GAP, plural, printable, wrap
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
 FEW_WRITES = 0.5
 """A pass says so if less than this share of the writes came in time for a fault to lose them."""
 MAX_FAULTS_LISTED = 100
 EXAMPLES_OF_VALUES = 2
+RECENT_RUNS = 20
 
 
 def exposure_in_words(exposure: Exposure | Json) -> str:
@@ -50,6 +54,33 @@ def not_tested_in_words(not_tested: NotTested | Json) -> str:
         advice = " (to send them, list them in your system's `takes` setting)" * not_tested.can_add_values
         clauses.append(f"unusual values, {examples}{advice}")
     return printable(f"Not tested: {'; '.join(clauses)}.") if clauses else ""
+
+
+def without_known_values(verdict: dict[str, Any]) -> dict[str, Any]:
+    """Return a run's verdict without its untested kinds of value, if a recent pass has named the same ones.
+
+    They depend on the system and not on the run, so a user need not read of them after every pass.
+    """
+    values = _untested_values(verdict)
+    if not values or not verdict.get("run"):
+        return verdict
+    run = Path(verdict["run"])
+    earlier = sorted(folder for folder in run.parent.glob("[0-9]*") if folder.name < run.name)
+    for folder in reversed(earlier[-RECENT_RUNS:]):
+        with suppress(OSError, ValueError):
+            if _untested_values(json.loads((folder / "verdict.json").read_bytes())) == values:
+                coverage = verdict["coverage"]
+                return {
+                    **verdict,
+                    "coverage": {**coverage, "not_tested": {**coverage["not_tested"], "values": []}},
+                }
+    return verdict
+
+
+def _untested_values(verdict: Mapping[str, Any]) -> list[str]:
+    """Return the kinds of value that a verdict's text names as untested. Only a pass names any."""
+    not_tested = verdict.get("coverage", {}).get("not_tested", {})
+    return list(not_tested.get("values", ())) if verdict.get("valid") is True else []
 
 
 def fault_lines(faults: Sequence[StoredFault], width: int) -> list[str]:

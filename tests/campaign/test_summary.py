@@ -172,6 +172,13 @@ def test_a_cluster_that_never_came_up_is_no_error_of_ours(conclude):
 
 
 @pytest.mark.costly
+def test_the_workload_of_a_run_that_failed_is_not_called_untested(conclude):
+    run = {**VALID, "verdict": "invalid", "workload": "register", "faults": ("kill",), "tested": ("kill",)}
+    not_tested = conclude(run, plan='on = "local"\nfaults = "kill"')["tests"][0]["not_tested"]
+    assert ("register" in not_tested["workloads"], not_tested["faults"]) == (False, [])
+
+
+@pytest.mark.costly
 def test_a_pass_names_the_workloads_and_faults_of_which_no_run_passed(conclude):
     run = {**VALID, "workload": "kv", "faults": ("kill", "pause"), "tested": ("kill",)}
     summary = conclude(run, plan='on = "local"\nfaults = "kill,pause"')

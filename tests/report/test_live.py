@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 
 from splitbrain.cli.shrink import Progress
+from splitbrain.report.campaign import CampaignLine
 from splitbrain.report.explore import ExplorationLine
 from splitbrain.report.progress import LiveLine
 
@@ -108,3 +109,11 @@ def test_a_log_gets_a_line_when_the_state_changes():
     for second in range(40):
         line.say(str(second), second, state=second >= 22)
     assert stream.getvalue().split() == ["5", "22"]
+
+
+def test_a_slow_campaign_counts_its_runs_by_the_minute():
+    for runs, shown in ((3, "1.5 runs/min"), (600, "5.0 runs/s")):
+        stream = io.StringIO()
+        with CampaignLine(stream) as line:
+            line.campaign(runs=runs, seconds=120.0, before=0, failures=0, left=None)
+        assert shown in stream.getvalue()
