@@ -8,8 +8,10 @@ from contextlib import ExitStack
 
 import pytest
 
+from splitbrain.errors import UsageError
 from splitbrain.sql.scripts import COLUMN_WIDTH
 from splitbrain.sql.trials import SHAPES
+from splitbrain.testing import ViolationFound, replay
 
 pytestmark = pytest.mark.slow
 
@@ -163,6 +165,11 @@ def test_the_password_is_nowhere_and_a_stored_run_contacts_nothing_unless_allowe
     again = splitbrain(*shlex.split(witness["replay"])[1:], SPLITBRAIN_PASSWORD=secret)
     typed = splitbrain("replay", witness["run"], "--allow", url)
     assert (again.code, typed.code) == (1, 1)
+    with pytest.raises(UsageError, match="pass allow="):
+        replay(tmp_path / witness["run"])
+    with pytest.raises(ViolationFound) as raised:
+        replay(tmp_path / witness["run"], allow=url)
+    assert secret not in str(raised.value)
     stored = [file.read_text() for file in tmp_path.rglob("*") if file.is_file()]
     printed = [text for each in (found, refused, wrong, again, typed) for text in each[1:]]
     assert not any(secret in each for each in (*stored, *printed))

@@ -111,7 +111,8 @@ class ScenarioSteps:
         if pause >= SHORTEST_PAUSE_SECONDS and not isinstance(step, LeaderStep):
             yield _Sentence(f"Wait {pause:.1f} s.")
         if isinstance(step, LeaderStep):
-            yield _Sentence(self._of_leader(place, step))
+            if not self._repeats_a_wait(place):
+                yield _Sentence(self._of_leader(place, step))
         elif isinstance(step, BeginStep) and step.id in self._faults:
             yield _Sentence(self._of_beginning(step))
         elif isinstance(step, EndStep):
@@ -128,12 +129,18 @@ class ScenarioSteps:
         going_on = "" if is_awaited else ", and go on without waiting for its answer"
         return f"Send {request.words}{to}{going_on}. {_outcome(request)}"
 
+    def _repeats_a_wait(self, place: int) -> bool:
+        """Return whether a step waited for the leader that the step before it had just found."""
+        step = self._steps[place]
+        before = self._steps[place - 1] if place else None
+        return isinstance(step, LeaderStep) and isinstance(before, LeaderStep) and step.found == before.found
+
     def _of_leader(self, place: int, step: LeaderStep) -> str:
         earlier = [other for other in self._steps[:place] if isinstance(other, LeaderStep)]
         is_new = bool(earlier) and earlier[-1].found not in step.among
         sentence = f"Wait until there is a {'new leader' if is_new else 'leader'}."
         for later in range(place + 1, len(self._steps)):
-            if isinstance(self._steps[later], LeaderStep):
+            if isinstance(self._steps[later], LeaderStep) and not self._repeats_a_wait(later):
                 break
             if node := self._in_place_of(step.found, later):
                 return f"{sentence} In this run it was {node}."
