@@ -8,18 +8,21 @@ Times are microseconds since the run began.
 from __future__ import annotations
 
 import json
-from collections import defaultdict
+from collections import Counter, defaultdict
 from heapq import nsmallest
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.protocols.notes import count_kinds
+from splitbrain.checkers.values import listed
 from splitbrain.systems.properties import of_kind
 
+from ..spec.run_spec import settled_at
 from .documents import Json, typed
 from .documents.verdict import StoredVerdict
 from .history_data import MICROSECOND, differences, pack, pack_texts
 from .narrative.faults_and_notes import STARTED
 from .text import printable, shorten
+from .witness.view import witness_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -27,9 +30,14 @@ if TYPE_CHECKING:
     from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import Leader
 
+    from ..spec.mishaps import LateMessage, Mishaps
+    from ..spec.run_spec import RunSpec
+
 MAX_NOTES = 100_000
 """The most notes in a page. A run can have a hundred notes for each operation."""
 MAX_NOTE_CHARS = 160
+MAX_TYPES = 3
+"""How many types of late message a span names."""
 
 
 def lanes(
@@ -40,8 +48,8 @@ def lanes(
 ) -> list[dict[str, Any]]:
     """Return the rows of a run's timeline, for faults and for nodes.
 
-    Each has its name and its spans [begin, end, kind, text], in which a fault was on, or a node led, was down
-    or was cut off.
+    Each has its name and its spans [begin, end, kind, text], in which a fault was on, or a node led, was
+    down, was cut off or stayed behind.
     """
     verdict = typed(StoredVerdict, verdict)
     on: dict[str, list[list[Any]]] = defaultdict(list)
@@ -69,11 +77,66 @@ def lanes(
                     *_outside(_leading(of_node, leaders, ended), down[node]),
                     *down[node],
                     *cut_off[node],
+                    *_behind(verdict, node),
                 ],
             }
             for node, of_node in notes.items()
         ),
     ]
+
+
+def _behind(verdict: StoredVerdict, node: str) -> Iterator[list[Any]]:
+    """Yield the spans in which a violation says that a node did not catch up."""
+    for violation in verdict.violations:
+        evidence = violation.evidence
+        if evidence.is_of_lag and evidence.nodes[0] == node:
+            cited = witness_of(violation, verdict.context).cited
+            end = max(
+                [(evidence.time or 0) // MICROSECOND, *(round((note.time or 0) * 1e6) for note in cited)]
+            )
+            reasons = ", ".join(note.says for note in cited)
+            yield [evidence.began // MICROSECOND, end, "stuck", f"stays behind: {reasons}"]
+
+
+def message_lanes(spec: RunSpec, mishaps: Mishaps | None, ended: int) -> list[dict[str, Any]]:
+    """Return lanes for the times in which the simulated network lost messages, or held them back.
+
+    No planned fault shows those. A run records only its first loss, so that lane lasts as long as the network
+    stayed unreliable.
+    """
+    if mishaps is None:
+        return []
+    found = []
+    if mishaps.first_loss is not None:
+        network = spec.environment.network
+        until = network.adversary.until if network.adversary and not network.loss else settled_at(spec)
+        span = [mishaps.first_loss // MICROSECOND, min(until or ended, ended) // MICROSECOND]
+        found.append({"name": "lost", "spans": [[*span, "fault", "some messages are lost"]]})
+    if spans := [_span_of_late(group) for group in _overlapping(mishaps.late)]:
+        found.append({"name": "held back", "spans": spans})
+    return found
+
+
+def _overlapping(messages: Iterable[LateMessage]) -> list[list[LateMessage]]:
+    """Group late messages so that no two groups were under way at the same time."""
+    groups: list[list[LateMessage]] = []
+    last_arrival = -1
+    for message in sorted(messages, key=lambda message: message.time - message.delay):
+        if message.time - message.delay > last_arrival:
+            groups.append([])
+        groups[-1].append(message)
+        last_arrival = max(last_arrival, message.time)
+    return groups
+
+
+def _span_of_late(messages: Sequence[LateMessage]) -> list[Any]:
+    sent = messages[0].time - messages[0].delay
+    arrived = max(message.time for message in messages)
+    types = [kind for kind, _ in Counter(message.type for message in messages).most_common(MAX_TYPES + 1)]
+    named = [*types[:MAX_TYPES], "others"] if len(types) > MAX_TYPES else types
+    longest = max(message.delay for message in messages) / 1e9
+    text = printable(f"messages arrive up to {longest:.2g} s late: {listed(named)}")
+    return [sent // MICROSECOND, arrived // MICROSECOND, "fault", text]
 
 
 def _sides(links: Sequence[tuple[str, str]], nodes: Sequence[str]) -> Iterator[tuple[str, str, str]]:

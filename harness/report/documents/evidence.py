@@ -153,6 +153,11 @@ class Evidence(Document, frozen=True, kw_only=True):
     """The strongest level that holds; None if none does."""
     times: int | None = None
     """How often the anomaly occurred, if the checker has counted that."""
+    # Of a broken invariant.
+    speaker: str | None = None
+    """The node that broke it."""
+    deed: str = ""
+    """What that node did, such as "sent `vote` to n2"."""
     # Of a crash or an outage.
     node: str | None = None
     nodes: tuple[str, ...] = ()
@@ -173,6 +178,16 @@ class Evidence(Document, frozen=True, kw_only=True):
     began: int = field(default=0, name="from")
     ended: int = field(default=0, name="to")
     signature: Signature = Signature()
+
+    @property
+    def missing_between(self) -> tuple[int, int] | None:
+        """The positions of an acknowledged append and of a read that lacks it, if it has those."""
+        return None if self.missed is None or self.missed_by is None else (self.missed, self.missed_by)
+
+    @property
+    def is_of_lag(self) -> bool:
+        """Whether a member, the first of `nodes`, stayed behind its peers from `began` on."""
+        return bool(self.notes and self.nodes and self.began) and not self.is_of_stall
 
     @property
     def is_of_stall(self) -> bool:
@@ -202,6 +217,18 @@ class StoredViolation(Document, frozen=True, kw_only=True, dict=True):
         with suppress(ValidationError):
             return convert(known, Evidence)
         return convert({name: value for name, value in known.items() if _fits(name, value)}, Evidence)
+
+    def is_same_loss(self, other: StoredViolation) -> bool:
+        """Return whether both violations show an acknowledged append that was missing, at the same time.
+
+        One loss of data breaks the order of transactions in many ways, and each way has another name.
+        """
+        ours = self.evidence.missing_between
+        theirs = other.evidence.missing_between
+        if theirs is None and other.evidence.anomaly == "incompatible-order":  # one read has it, and one not
+            positions = [operation.position for operation in other.evidence.operations]
+            theirs = min(positions), max(positions)
+        return ours is not None and theirs is not None and max(ours[0], theirs[0]) < min(ours[1], theirs[1])
 
     def to_json(self) -> dict[str, object]:
         """Return the violation in the form that `verdict.json` uses, from which findings are made."""

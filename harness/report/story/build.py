@@ -163,9 +163,7 @@ def tell(
         return None
 
     outage, lasting = _rows_of_outage(evidence, context, moment, recorded)
-    evidence_rows = [*outage, *_rows_of_witness(witness, moment)] or [
-        Row(moment, "", title, "witness", is_wrong=True)
-    ]
+    evidence_rows = [*outage, *_rows_of_witness(witness, moment)] or [_row_of_title(title, evidence, moment)]
     evidence_began = min(evidence_rows).time
     is_outage = bool(outage) or violation.kind == "LIVE"
     if is_outage:
@@ -179,6 +177,10 @@ def tell(
 
     rows = [*evidence_rows, *_fault_rows(shown_faults, max(span.last, ended))]
     rows += lasting
+    if evidence.is_of_lag:
+        from .notes import lag_rows
+
+        rows += lag_rows(recorded.notes if recorded else {}, witness, evidence.nodes[0], moment)
     if evidence.ended and not lasting:
         rows.append(Row(ended, "", "the outage still lasts", "witness", is_wrong=True))
     # A deposed leader learns of that a moment after its wrong answer.
@@ -209,6 +211,12 @@ def tell(
         remarks.append(f"It leaves out {plural(hidden_changes, 'change')} of who says that it leads.")
     rows += [Row(*line) for line in shown_lines]
     return FailureStory(title, sorted(rows, key=_TIME), logged, remarks)
+
+
+def _row_of_title(title: str, evidence: Evidence, moment: float) -> Row:
+    """Return the row of a violation that has no operations or notes to show, such as a broken invariant."""
+    text = f"{title}: {printable(evidence.deed)}" if evidence.deed else title
+    return Row(moment, evidence.speaker or "", text, "witness", is_wrong=True)
 
 
 def _time_of_violation(witness: WitnessView, evidence: Evidence, recorded: Recorded | None) -> float | None:

@@ -232,6 +232,25 @@ def _few_of_each_kind(notes: Iterable[NodeNote], most: int) -> list[NodeNote]:
     return [of_kind[turn] for turn in range(most) for of_kind in by_kind.values() if turn < len(of_kind)]
 
 
+def lag_rows(notes: Notes, witness: WitnessView, node: str, began: float) -> list[Row]:
+    """Return the rows for the time from the second `began` on, in which `node` stayed behind its peers.
+
+    They end with the peer's last position. What the node kept noting meanwhile often shows why it is stuck.
+    """
+    rows = [Row(began, node, "makes no progress from here on", "witness", is_wrong=True)]
+    rows += [
+        Row(event.time, event.node, f"{event.label} {event.fields}", "witness")
+        for event in witness.cited
+        if event.time is not None and event.time > began
+    ]
+    meanwhile = [note for note in notes.get(node, ()) if began <= note.time / SECOND <= max(rows).time]
+    for kind, count in Counter(note.kind for note in meanwhile).most_common(MAX_OF_KIND):
+        last = next(note for note in reversed(meanwhile) if note.kind == kind)
+        again = f" (the last of {count:,} such notes while it is stuck)" if count > 1 else ""
+        rows.append(Row(last.time / SECOND, node, _text(last) + again, "note"))
+    return rows
+
+
 def _text(note: NodeNote) -> str:
     fields = ", ".join(
         f"{name} {as_json(value)}" for name, value in note.fields.items() if name not in UNTOLD_FIELDS

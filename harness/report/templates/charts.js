@@ -239,7 +239,7 @@ function drawLanes(pen, x, width) {
     for (const [begin, end, kind] of spans) {
       const left = x(begin), wide = Math.max(2, x(end) - left);
       if (isSide(kind)) { drawSide(pen, kind, left, top, wide); continue; }
-      pen.fillStyle = colours[{ fault: "fault", leads: "plain-line", down: "panel" }[kind]];
+      pen.fillStyle = colours[{ fault: "fault", leads: "plain-line", down: "panel", stuck: "stuck-line" }[kind]];
       pen.fillRect(left, top + 1, Math.max(1.5, wide - 1), LANE_HEIGHT - 2);
       if (kind === "down") {
         pen.strokeStyle = colours.ink; pen.lineWidth = 1; pen.setLineDash([2, 2]);

@@ -27,7 +27,9 @@ MAX_WHOLE_STEPS = 6
 """A longer transaction shows only the steps that the proof uses."""
 
 
-class _Box(NamedTuple):
+class Box(NamedTuple):
+    """The place of a transaction in a picture."""
+
     operation: WitnessEvent
     lines: list[tuple[int | None, str]]
     """The number of each step that is shown, with its text; None stands for steps that are folded."""
@@ -57,21 +59,22 @@ def draw_graph(witness: WitnessView, name: str) -> str:
     }
     mentioned = tokens_of([witness.summary, *witness.story])
     contents = [
-        (operations[position], [*_lines(operations[position], used, mentioned)])
+        (operations[position], [*lines_of(operations[position], used, mentioned)])
         for position in dict.fromkeys([*(edge.source for edge in cycle), *operations])
     ]
-    boxes = {box.operation.position: box for box in _place(contents, ring=len(cycle) == len(contents))}
+    boxes = {box.operation.position: box for box in place_boxes(contents, ring=len(cycle) == len(contents))}
     bottom = max(box.bottom for box in boxes.values())
-    parts = [_draw(box, used) for box in boxes.values()]
+    parts = [draw_box(box, used) for box in boxes.values()]
     parts += [_arrow(edge, steps, boxes, bottom, name) for edge, steps in zip(cycle, ends, strict=True)]
     width = max(box.right for box in boxes.values()) + TURN_WIDTH + 2 * MARGIN
     below = 2 * PADDING if cycle and all(box.top == MARGIN for box in boxes.values()) else 0
     return figure(parts, width, bottom + below + MARGIN, name, witness.summary)
 
 
-def _place(
+def place_boxes(
     contents: Sequence[tuple[WitnessEvent, list[tuple[int | None, str]]]], *, ring: bool
-) -> Iterator[_Box]:
+) -> Iterator[Box]:
+    """Yield a box for each transaction with its lines, in one row, or in two if a `ring` is too wide."""
     widths = [
         max(len(operation.caption), len(_title(operation)), *(len(line) for _, line in lines))
         * MONOSPACE_PIXELS
@@ -85,7 +88,7 @@ def _place(
     lower = MARGIN + HEAD_HEIGHT + LINE_HEIGHT * max(len(lines) for _, lines in contents[:upper]) + PADDING
     for number, ((operation, lines), column) in enumerate(zip(contents, columns, strict=True)):
         left = 2 * MARGIN + TURN_WIDTH + sum(sizes[:column]) + GAP * column
-        yield _Box(operation, lines, left, left + sizes[column], MARGIN if number < upper else lower)
+        yield Box(operation, lines, left, left + sizes[column], MARGIN if number < upper else lower)
 
 
 def joined_steps(edge: Edge, source: WitnessEvent, target: WitnessEvent) -> tuple[int | None, int | None]:
@@ -124,9 +127,11 @@ def _title(operation: WitnessEvent) -> str:
     return f"transaction {operation.position}{outcome}"
 
 
-def _lines(
+def lines_of(
     operation: WitnessEvent, used: Collection[tuple[object, int | None]], mentioned: Collection[str]
 ) -> Iterator[tuple[int | None, str]]:
+    """Yield the lines of a box. Of a long transaction, only `used` and `mentioned` steps are shown."""
+
     def is_shown(number: int) -> bool:
         is_short = len(steps) <= MAX_WHOLE_STEPS
         return is_short or (operation.position, number) in used or _is_named(steps[number], mentioned)
@@ -139,7 +144,8 @@ def _lines(
             yield None, f"({plural(len([*run]), 'step')})"
 
 
-def _draw(box: _Box, used: Collection[tuple[object, int | None]]) -> str:
+def draw_box(box: Box, used: Collection[tuple[object, int | None]]) -> str:
+    """Return the SVG of a box. The `used` steps, each a position and a number, are highlighted."""
     operation = box.operation
     width = box.right - box.left
     x = box.left + PADDING
@@ -162,7 +168,7 @@ def _draw(box: _Box, used: Collection[tuple[object, int | None]]) -> str:
 def _arrow(
     edge: Edge,
     steps: tuple[int | None, int | None],
-    boxes: Mapping[int | None, _Box],
+    boxes: Mapping[int | None, Box],
     bottom: float,
     name: str,
 ) -> str:

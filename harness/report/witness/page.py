@@ -36,6 +36,7 @@ from ..text import clock, plural, printable
 from ..verdict import UNDECIDED, WORDS
 from .further import anomalies_of, lost_rows, prefix_of
 from .graph import draw_graph
+from .loss import draw_loss
 from .orders import draw_orders, orders_graph
 from .svg import draw_bars
 from .view import POSITIONS, WitnessEvent, WitnessView, witness_of
@@ -84,6 +85,8 @@ class Section(NamedTuple):
     figure: str
     orders: str
     operations: Sequence[OperationRow]
+    loss: str = ""
+    """The picture of a lost append, with the read that lacks it and the faults between them."""
 
     @property
     def focus(self) -> int | None:
@@ -124,6 +127,8 @@ def common_parts(
     anomalies = anomalies_of(verdict, history)
     if anomalies is not None:
         violations += anomalies.further  # counting the anomalies has found witnesses that the verdict lacks
+    in_all = len(violations)
+    violations[1:] = [other for other in violations[1:] if not violations[0].is_same_loss(other)]
     sections = _make_sections(violations, verdict.context, history)
     longest_valid_prefix = prefix_of(violations[0], verdict, history, proof) if violations else None
     timeline = _timeline_parts(verdict, file, sections, proof, more or {}, with_charts=with_charts)
@@ -138,6 +143,7 @@ def common_parts(
         # For `further.html`.
         "prefix": longest_valid_prefix,
         "anomalies": anomalies,
+        "of_same_loss": in_all - len(violations),
         "lost": lost_table,
         "lost_in_all": lost_count,
         **timeline,
@@ -335,6 +341,7 @@ def section_of(violation: StoredViolation, context: Context, name: str) -> Secti
         figure=(draw_graph if graph else draw_bars)(witness, name) if witness.operations else "",
         orders=draw_orders(orders_graph(violation)),
         operations=[_row(operation, witness, labels) for operation in witness.operations or cited],
+        loss=draw_loss(witness, f"{name}-loss") if graph else "",
     )
 
 
