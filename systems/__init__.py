@@ -45,6 +45,7 @@ from typing import TYPE_CHECKING, Any
 
 from .client import Requests
 from .contract import Client, Complete, Json
+from .earlier_names import Said
 from .errors import ABORT, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, TEMPORARILY_UNAVAILABLE
 from .heartbeats import Heartbeats
 from .invariant import Invariant, Outgoing
@@ -63,7 +64,6 @@ if TYPE_CHECKING:
 
 # The manual once taught these names.
 Promise = Property
-Said = Outgoing
 Word = Invariant
 
 __all__ = [

@@ -588,7 +588,7 @@ MOVED = {
     "systems.two_phase_commit.words": "systems.two_phase_commit.invariants",
     "systems.two_phase_commit.words:WORDS": "systems.two_phase_commit.invariants:INVARIANTS",
     "systems.word": "systems.invariant",
-    "systems.word:Said": "systems.invariant:Outgoing",
+    "systems.word:Said": "systems.earlier_names:Said",
     "systems.word:Word": "systems.invariant:Invariant",
     "terminal": "support.terminal",
     "typed_json": "support.typed_json",

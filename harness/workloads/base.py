@@ -33,7 +33,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from splitbrain.systems.earlier_names import EarlierName
+from splitbrain.systems.earlier_names import EarlierName, join_names
 
 from ..errors import UsageError
 from ..generators import PENDING, Answer, Completion, Context, Event, Generator
@@ -129,6 +129,10 @@ class Workload(ABC):
     """
     catch_up_seconds: float = 0.0
     """How long `final_generator` may wait for replicas. A run sets it to the system's `recovery`."""
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        join_names(cls, "checked_properties")
 
     @abstractmethod
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
