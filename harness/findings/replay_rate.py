@@ -11,7 +11,9 @@ gone when that is at most `CHANCE_OF_ERROR / (k * (k + 1))`. These shares add up
 therefore holds for any number of nights. For example, it takes 10 passes after 5 failures in 5 replays, and
 over 1,000 after one failure in 20.
 
-This assumes that the nights are alike. If a faster machine makes a race rarer, that looks like a fix.
+That assumes that the nights are alike, but on one night an idle machine may make a race rare. So the passes
+must also come from `CLEAN_NIGHTS` nights. Each campaign, and each `splitbrain findings replay`, is a night. A
+new machine that makes a race rarer for good still looks like a fix.
 """
 
 from __future__ import annotations
@@ -26,27 +28,35 @@ if TYPE_CHECKING:
 
 CHANCE_OF_ERROR = 0.01
 """An upper bound on the chance that a bug which is never fixed is ever reported as gone."""
+CLEAN_NIGHTS = 3
+"""A bug is gone only if all its replays have passed on so many nights in a row."""
 
 
 class ReplayRate(NamedTuple):
     """Counts of the replays of a finding.
 
-    Of the first `replays` replays, `shown` showed the bug. After them, `passes` more have passed in a row.
+    Of the first `replays` replays, `shown` showed the bug. After them, `passes` more have passed in a row,
+    on so many `nights`.
     """
 
     shown: int = 0
     replays: int = 0
     passes: int = 0
+    nights: int = 0
 
     def after(self, *, shown: int, passed: int, has_failed: bool = False) -> ReplayRate:
-        """Return these counts updated with more replays, of which `shown` showed the bug and `passed` passed.
+        """Return these counts after one more night, on which `shown` replays failed and `passed` passed.
 
         The count of passes in a row starts again if a replay showed the bug, or another run did
         (`has_failed`).
         """
         if shown or has_failed:
             return ReplayRate(self.shown + shown, self.replays + self.passes + shown + passed)
-        return self._replace(passes=self.passes + passed)
+        return self._replace(passes=self.passes + passed, nights=self.nights + bool(passed))
+
+    def nights_lacking(self) -> int:
+        """Return on how many more nights all replays must pass before the bug counts as gone."""
+        return max(0, CLEAN_NIGHTS - self.nights)
 
     def passes_lacking(self) -> int | None:
         """Return how many more replays must pass in a row before the bug counts as gone.

@@ -62,20 +62,45 @@ def test_a_known_bug_stays_known_for_a_month(of_twenty):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("nights_before", [1, 2, 20])
-def test_a_frequent_bug_is_gone_within_three_nights_of_its_fix_and_then_returns(nights_before):
+def test_a_frequent_bug_is_gone_within_five_nights_of_its_fix_and_then_returns(nights_before):
     late = 0
     for seed in range(1000):
         team = Team(18 / 20, seed)
         for _ in range(nights_before):
             team.night()
         team.share = 0.0
-        if not any(team.night() == "gone" for _ in range(3)):
+        if not any(team.night() == "gone" for _ in range(5)):
             late += 1
             continue
         team.share = 1.0
         assert team.night() == "returned"
     print(f"{late} of 1,000 teams")  # noqa: T201  as above
     assert late <= 10
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("shares", [(0.9, 0.25), (0.9, 0.1), (0.9,) * 9 + (0.05,)])
+def test_a_known_bug_stays_known_although_it_is_rare_on_some_nights(shares):
+    def is_misled(team):
+        for _ in range(30):
+            team.share = team.random.choice(shares)
+            if team.night() == "gone":
+                return True
+        return False
+
+    red = sum(is_misled(Team(0.0, seed)) for seed in range(1000))
+    print(f"{red} of 1,000 teams")  # noqa: T201  as above
+    assert red <= 20
+
+
+def test_a_bug_is_gone_only_on_its_third_clean_night_in_a_row():
+    team = Team(1.0, 0)
+    changes = []
+    for team.share in (1.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0):
+        changes.append(team.night())
+    assert changes[1:3] == changes[4:6] == ["not seen", "not seen"]
+    assert "on 1 more night to call it gone" in team.finding.nights[-2].reason
+    assert changes[-1] == "gone"
 
 
 def test_a_bug_that_no_replay_has_shown_is_never_gone_and_its_owner_is_told_how_to_close_it():
@@ -95,7 +120,7 @@ def test_a_failure_in_another_run_ends_a_series_of_passes():
         Night(finding="", started="1", change="still failing", plan="plan", shown=5),
         Night(finding="", started="2", change="not seen", plan="plan", passed=9),
     ]
-    assert rate_of(nights, "plan") == ReplayRate(5, 5, 9)
+    assert rate_of(nights, "plan") == ReplayRate(5, 5, 9, nights=1)
     assert rate_of(nights, "plan", last_failure="3") == ReplayRate(5, 14, 0)
 
 
