@@ -88,6 +88,10 @@ class Invariant:
         return None
 
 
+class OfQuorums(Invariant):
+    """A built-in invariant that holds of the running nodes too, so that it needs no claim about disks."""
+
+
 def name_of(invariant: type[Invariant]) -> str:
     """Return the name that verdicts use: `durable-vote` for the class `DurableVote`."""
     return re.sub(r"\B(?=[A-Z])", "-", invariant.__name__).lower()

@@ -62,6 +62,7 @@ class TestCounts:
         """Return the counts."""
         test = self.test
         extent = self.search.extent
+        checks_off = sorted(self.search.checks_off)
         return {
             "system": self.name,
             "on": test.on,
@@ -78,7 +79,7 @@ class TestCounts:
                 (f"In the run with seed {run.seed}: {run.alarm}" for run in self.real_runs if run.alarm), ""
             ),
             "excused": self.known_runs,
-            "not_tested": self.not_tested(),
+            "not_tested": self.not_tested() | ({"checks": checks_off} if checks_off else {}),
         }
 
     def not_tested(self) -> dict[str, list[str]]:

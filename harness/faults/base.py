@@ -34,7 +34,7 @@ from .evidence import Evidence, actions_succeeded
 from .targets import split_aim
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Iterable, Mapping
     from random import Random
 
     from splitbrain.systems.system import System
@@ -278,12 +278,22 @@ Bug reports search for this text, since stored verdicts have it only as the last
 """
 
 
-def not_promised(system: type[System], faults: Collection[str]) -> str:
-    """Return a sentence on the faults that a system's `tolerates` doesn't list, "" if there are none."""
+def not_tolerated(system: type[System], faults: Collection[str]) -> list[str]:
+    """Return those of some faults that a system's `tolerates` doesn't cover."""
     unaimed = {split_aim(name)[0] for name in faults}
     beyond = sorted(unaimed.difference(registry.references(system, system.tolerated()), ALWAYS_TOLERATED))
-    beyond = [name for name in beyond if _implied_by(name) not in system.tolerated()]
-    if not beyond:
+    return [name for name in beyond if _implied_by(name) not in system.tolerated()]
+
+
+def tolerates_line(system: type[System], faults: Iterable[str]) -> str:
+    """Return the line of Python by which a system would claim to survive some more faults."""
+    names = [f'"{name}"' for name in dict.fromkeys((*system.tolerates, *faults))]
+    return f"tolerates = ({', '.join(names)}{',' * (len(names) == 1)})"
+
+
+def not_promised(system: type[System], faults: Collection[str]) -> str:
+    """Return a sentence on the faults that a system's `tolerates` doesn't list, "" if there are none."""
+    if not (beyond := not_tolerated(system, faults)):
         return ""
     named = " and ".join(name.rpartition(":")[2] for name in beyond)
     return f"{BEYOND_THE_MODEL} {system.name}: it doesn't claim to survive {named} (see its `tolerates`)."

@@ -24,6 +24,7 @@ from .documents import Json, typed
 from .documents.searches import CrashSearch, Extent, SimulatedSearch, Undecided
 from .documents.verdict import StoredVerdict
 from .progress import LOG_LINE_SECONDS, LiveLine
+from .tested import not_tested_in_words
 from .text import GAP, plural, render_table, terminal_width, wrap
 from .verdict import command_line, headline, indented, joined, with_witness
 
@@ -82,8 +83,8 @@ def render_campaign(
         limits += wrap(f"Violations that did not repeat: {_seeds(verdict.unrepeated)}.", inner)
     if verbose or not verdict.violations:
         limits += _milestones(verdict, inner, verbose=verbose)
-    if verdict.valid is True and verdict.longest_outage:
-        limits += wrap(verdict.longest_outage, inner)
+    if verdict.valid is True:
+        limits += _limits_of_a_pass(verdict, inner)
     coverage = render_coverage(verdict.coverage, table=table) if verbose or table else []
     if not verdict.violations:
         files = [run.file for run in verdict.undecided.seeds if run.file]
@@ -107,6 +108,11 @@ def render_campaign(
     for known in verdict.known:
         found += wrap(f"Known: {known.finding}, in {plural(known.runs, 'run')}.", width, rest=GAP)
     return with_found(head, worst, first, [[*found, *limits], coverage, _commands(worst.file)], width)
+
+
+def _limits_of_a_pass(verdict: SimulatedSearch, width: int) -> list[str]:
+    sentences = filter(None, (not_tested_in_words(verdict.not_tested), verdict.longest_outage))
+    return [line for sentence in sentences for line in wrap(sentence, width)]
 
 
 def render_crashes(verdict: CrashSearch | Json, first: StoredVerdict | Json | None = None) -> str:

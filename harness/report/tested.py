@@ -38,9 +38,9 @@ def exposure_in_words(exposure: Exposure | Json) -> str:
 
 
 def not_tested_in_words(not_tested: NotTested | Json) -> str:
-    """Name the workloads, faults, roles and values that were left out, or "" if none was."""
+    """Name the checks, workloads, faults, roles and values that were left out, or "" if none was."""
     not_tested = typed(NotTested, not_tested)
-    clauses = []
+    clauses = [*not_tested.checks]
     if workloads := [name.rpartition(":")[2] for name in not_tested.workloads]:
         clauses.append(f"the workload{'s' * (len(workloads) > 1)} {listed(workloads)}")
     if faults := [name.rpartition(":")[2] for name in not_tested.faults]:

@@ -6,6 +6,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from .. import parts
+from ..judging.checks_off import THREAD_SWITCHES
 from ..judging.gather import only_reads
 from ..runner.interpreter import NEMESIS
 from ..store.run_journals import RunResult
@@ -37,9 +38,16 @@ def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessm
         causes=tuple(sorted(doubts)) if verdict == "unknown" else (),
         broken=broken,
         kinds=tuple(broken),
+        checks_off=_checks_off(assessment) if verdict == "valid" else (),
         outcomes=Counter(line["type"] for line in of_clients if line["type"] != "invoke"),
         functions=_requests_of(resolved, outcome) | functions_of(resolved, outcome),
     )
+
+
+def _checks_off(assessment: Assessment) -> tuple[str, ...]:
+    """Return the checks that were off in a run of a search. Its other runs do interrupt threads."""
+    clauses = assessment.judgement.facts.checks_off if assessment.judgement else ()
+    return tuple(clause for clause in clauses if clause != THREAD_SWITCHES)
 
 
 def _requests_of(resolved: Resolved, outcome: SimulatedOutcome) -> dict[str, tuple[int, int]]:

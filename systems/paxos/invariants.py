@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..invariant import Invariant, Outgoing, named
+from ..invariant import Invariant, OfQuorums, Outgoing, named
 from ..json_text import encode
 
 if TYPE_CHECKING:
@@ -119,7 +119,7 @@ class DurableAcceptance(Instances):
         return f"It reported that it accepted {told(claim.ballot)}, but its disk has accepted {on_disk}."
 
 
-class Ballots(Instances):
+class Ballots(Instances, OfQuorums):
     """Remembers the proposals, who has accepted each, and the quorums with which values were chosen."""
 
     lasts = False

@@ -25,6 +25,9 @@ class ProgramLog:
 
     def __init__(self) -> None:
         self.entries: deque[str] = deque(maxlen=MAX_LOG_ENTRIES)
+        self.had_threads = False
+        """Whether any incarnation started a thread besides its main one."""
+        self.wrote_files = False
 
 
 class Output:

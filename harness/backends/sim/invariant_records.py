@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import Enum, auto
 from textwrap import shorten
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,18 @@ if TYPE_CHECKING:
 MAX_VALUE_CHARACTERS = 40
 MAX_EXPLANATION_CHARACTERS = 500
 UNTOLD_FIELDS = ("type", "in_reply_to", "digest", "round")
+
+
+class Checking(Enum):
+    """What the simulator checks an invariant against. `judging/inherited_invariants.py` chooses."""
+
+    OFF = auto()
+    ON_DISK = auto()
+    """What a power cut would leave of the nodes."""
+    IN_MEMORY = auto()
+    """The running nodes. A node that is down counts as it was when it stopped."""
+    PREMISE = auto()
+    """Only a node that has restarted. A breach is no violation, but ends the checks that are `IN_MEMORY`."""
 
 
 class Breach(Struct, frozen=True, forbid_unknown_fields=True):

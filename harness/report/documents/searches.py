@@ -101,6 +101,7 @@ class SimulatedSearch(Conclusion, frozen=True, kw_only=True):
     """The seeds whose violation did not show again when they were repeated."""
     undecided: Undecided = Undecided()
     longest_outage: str = ""
+    not_tested: NotTested = NotTested()
     extent: Extent | None = None
     milestones: dict[str, int] = {}
     """For each event that a good search should reach, how many runs did."""

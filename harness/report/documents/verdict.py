@@ -157,6 +157,8 @@ class NotTested(Document, frozen=True, kw_only=True):
     workloads: tuple[str, ...] = ()
     faults: tuple[str, ...] = ()
     roles: dict[str, tuple[str, ...]] = {}
+    checks: tuple[str, ...] = ()
+    """A clause for each check that was off, which also says how to turn it on."""
     values: tuple[str, ...] = ()
     can_add_values: bool = True
     """Whether the user can have those `values` sent, by listing them in the system's `takes`."""

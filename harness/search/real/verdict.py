@@ -231,6 +231,7 @@ def _not_tested(valid: Sequence[CaseRun]) -> dict[str, Any]:
         "roles": {
             fault: sorted(role for name, role in spared if name == fault) for fault, _ in sorted(spared)
         },
+        "checks": sorted({clause for of_run in lists for clause in of_run.get("checks", ())}),
         "values": list(dict.fromkeys(kind for of_run in lists for kind in of_run["values"])),
         "can_add_values": all(of_run.get("can_add_values", True) for of_run in lists),
     }
