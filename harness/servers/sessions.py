@@ -8,13 +8,14 @@ import time
 from contextlib import nullcontext, suppress
 from dis import opname
 from threading import Thread
+from traceback import extract_tb
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import Complete
 from splitbrain.systems.errors import ABORT, refusal
 
 from ..errors import UsageError
-from ..plugins.source_files import source_of
+from ..plugins.source_files import is_ours, source_of
 from ..support.server_records import ADAPTERS_MISTAKE
 from .adapter import Aborted, Failed
 from .banks import BALANCE, PLAIN_BANK, READS
@@ -35,7 +36,7 @@ PROGRAMMING_ERRORS = (NameError, AttributeError, TypeError, ImportError, NotImpl
 """Exceptions that usually indicate a mistake in the adapter, not a server error."""
 
 ERRORS_OF_VALUES = (ValueError, KeyError, IndexError, ZeroDivisionError)
-"""Exceptions that indicate a bug in the adapter if they arise in its own code, as from `int("bar")`."""
+"""Exceptions by which the adapter's own code fails to parse a reply, as in `int("bar")`."""
 
 WRITES = frozenset({"write", "put", "append", "delete", "add", "enqueue", "release"})
 """Operations that often have no result. Client libraries return all sorts of things for them."""
@@ -58,6 +59,8 @@ BACKOFF_SECONDS = 0.1
 
 Otherwise the clients of a dead node would use up the run's whole rate.
 """
+
+MAX_LINE_CHARACTERS = 120
 
 UNCONNECTED: Any = object()
 
@@ -240,12 +243,20 @@ class Session:
             self.disconnect()
         if isinstance(error, UsageError):
             return Complete("fail", error=str(error), fields={ADAPTERS_MISTAKE: True})
+        scrub = self.node.endpoint.scrub if self.node.endpoint else str
         if isinstance(error, PROGRAMMING_ERRORS) or _is_slip(type(self._adapter), error):
             mistake = blame(type(self._adapter), method, error)
+            if line := _failing_line(type(self._adapter), error):
+                mistake = f"{mistake} The line is `{scrub(line)[:MAX_LINE_CHARACTERS]}`."
             return Complete(outcome, error=mistake, fields={ADAPTERS_MISTAKE: True})
-        return Complete(
-            outcome, error=error_text(error, self.node.endpoint.scrub if self.node.endpoint else str)
-        )
+        return Complete(outcome, error=error_text(error, scrub))
+
+
+def _failing_line(adapter: type[Servers], error: BaseException) -> str:
+    """Return the text of the last line of the user's adapter through which an error has passed, or ""."""
+    files = {source_of(base) for base in adapter.__mro__[:-1] if not is_ours(base)}
+    lines = [frame.line for frame in extract_tb(error.__traceback__) if frame.filename in files]
+    return (lines[-1] or "") if lines else ""
 
 
 def _is_slip(adapter: type[Servers], error: BaseException) -> bool:

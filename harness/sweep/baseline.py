@@ -219,7 +219,7 @@ class BaselineCall:
 
     @cached_property
     def way(self) -> Script:
-        """The outline of a trial that repeats this call: its operation, and the calls that set it up."""
+        """The outline of a trial that repeats this call: its operation, and its set-up on a fresh key."""
         script = self.script
         if not self.earlier:
             is_first = self.purpose is Purpose.FIRST

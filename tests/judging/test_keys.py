@@ -119,8 +119,15 @@ def test_damage_excuses_a_key_until_that_key_was_read_again():
     assert judged(OTHER_KEY, BEFORE, asked("n2", 7, 8, key="bad"), refused(), faults=rot) == "UNREADABLE"
 
 
-def test_no_key_is_blamed_for_the_adapter_or_under_a_fault():
-    assert judged(OTHER_KEY, BEFORE, refused(is_adapters_mistake=True)) == "set-up"
+def test_an_error_in_a_method_that_has_worked_is_the_servers_and_the_verdict_says_what_to_mend():
+    unread = refused(is_adapters_mistake=True, error="Mine.read (mine.py, line 3) failed: KeyError.")
+    (violation,) = judge_keys(facts(OTHER_KEY, BEFORE, unread, ending=END))
+    assert violation.kind == "UNREADABLE"
+    assert "mine.py, line 3" in violation.summary
+    assert "mend that line" in violation.summary
+
+
+def test_no_key_is_blamed_under_a_fault():
     assert judged(OTHER_KEY, BEFORE, refused(), ending=ending(healed=None, read_back=10)) == ""
 
 

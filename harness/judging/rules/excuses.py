@@ -33,6 +33,7 @@ from splitbrain.checkers.values import listed
 
 from ...support.server_records import AT_CONNECTION_LIMIT, NOT_SENT
 from ...verdict import Cause
+from .adapter_errors import is_adapters_fault
 from .attempts import FOREVER, Attempt
 from .facts import Span, once_for_facts
 from .objections import Excuse
@@ -88,12 +89,18 @@ def harms(facts: Facts) -> Sequence[Harm]:
         if start is None:
             continue
         cleared = FOREVER if fault.cleared is None else fault.cleared
+        has_stayed = any(map(_is_failed_removal, fault.evidence))
         all_harms += [
             Harm(fault.fault, action["node"], condition, start, cleared)
             for action in fault.evidence
-            if (condition := _condition_after(action))
+            if (condition := _condition_after(action)) and not (condition is Condition.REMOVED and has_stayed)
         ]
     return all_harms
+
+
+def _is_failed_removal(action: Mapping[str, Any]) -> bool:
+    """Return whether an action is the last try to remove a member, and was refused or got no answer."""
+    return action.get("step") == "remove" and action.get("outcome", {}).get("removed") is False
 
 
 def _condition_after(action: Mapping[str, Any]) -> Condition | None:  # noqa: PLR0911  one for each condition
@@ -182,13 +189,13 @@ def hidden_damage(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
     return None
 
 
-def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
+def excuse_for_errors(facts: Facts, refusals: Sequence[Attempt]) -> Excuse | None:
     """Return why some failed operations may not be the system's fault, or None.
 
-    That is so if most errors came from the adapter's own code, if most requests were never sent, or if a
-    healthy system may have had reason to abort them.
+    That is so if most errors came from a method of the adapter that had never worked, if most requests were
+    never sent, or if a healthy system may have had reason to abort them.
     """
-    mistakes = [attempt for attempt in refusals if attempt.is_adapters_mistake]
+    mistakes = [attempt for attempt in refusals if is_adapters_fault(facts, attempt)]
     if 2 * len(mistakes) > len(refusals):
         return Excuse(Cause.SET_UP, str(mistakes[-1].error).removesuffix("."))
     held_back = [str(attempt.error) for attempt in refusals if str(attempt.error).startswith(NOT_SENT)]
@@ -327,9 +334,19 @@ def _excuse_other_than_starvation(facts: Facts, last_worked: int, nodes: Collect
     """Return why nodes may fail to serve through no fault of their own, apart from an overloaded machine."""
     if error := next(chain(facts.errors, _unfinished_faults(facts)), None):
         return Excuse(Cause.HARNESS_ERROR, f"the run itself had an error ({str(error).removesuffix('.')})")
-    if down := sorted(name for name, node in facts.nodes.items() if node.is_down and name not in nodes):
+    stopped = (name for name, node in facts.nodes.items() if node.is_down or _keeps_stopping(facts, node))
+    if down := sorted(name for name in stopped if name not in nodes):
         return Excuse(Cause.DID_NOT_SERVE, f"{listed(down)} stayed down")
     return excuse_of_faults(facts, last_worked, nodes)
+
+
+def _keeps_stopping(facts: Facts, node: NodeRecord) -> bool:
+    """Return whether a restart policy keeps starting a server that refuses to run on its damaged disk."""
+    last = next((incarnation for incarnation in reversed(node.lives) if incarnation.ended is not None), None)
+    if last is None or not last.restarts or facts.first_work(node.name, last.started) is not None:
+        return False
+    harm = harm_behind_exit(facts, node, last)
+    return harm is not None and harm.condition in LEFT_ON_DISK
 
 
 def excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
