@@ -4,9 +4,9 @@ An operation that can't work is refused at once: an unknown operation, a value o
 arguments that the adapter's method doesn't take.
 
 A value may also have another type than the workload uses, such as a string for a register of integers. That
-is refused at once only for a built-in adapter that can't store it. Nodes store any JSON value, and other
-adapters may too. For those adapters, the value is reported as the test's mistake only if the adapter fails on
-it, or returns it as another type.
+is refused at once only for a built-in adapter that can't store it. One that stores texts gets a number as its
+text. Nodes store any JSON value, and other adapters may too. For those adapters, the value is reported as the
+test's mistake only if the adapter fails on it, or returns it as another type.
 """
 
 from __future__ import annotations
@@ -83,6 +83,20 @@ def odd_value_behind(lines: Iterable[Mapping[str, Any]], odd_values: Sequence[Od
 def written_values(f: str, value: Any) -> list[Any]:
     """Return the values that an operation writes, or compares with."""
     return [one for one in (value if f == "cas" else [value]) if one is not None] if f in WRITING else []
+
+
+def as_it_is_kept(resolved: Resolved, f: str, value: Any) -> Any:
+    """Return a number as its text, if it is written to a built-in store of texts such as Redis.
+
+    A read would give back "1" for 1, which no client had written.
+    """
+    system = resolved.system
+    keeps_texts = KINDS_OF_VALUES.get(resolved.workload.name) is str and system.name not in KEEPING_ANY_VALUE
+    if not (keeps_texts and f in WRITING and is_ours(system) and is_adapter(system)):
+        return value
+    if f == "cas" and isinstance(value, list):
+        return [as_it_is_kept(resolved, "put", one) for one in value]
+    return str(value) if type(value) in (int, float) else value
 
 
 def check_operation(case: RunSpec, resolved: Resolved, f: str, key: Any, value: Any) -> str:

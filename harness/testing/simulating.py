@@ -46,6 +46,7 @@ from ..support.child_process import call_pinned
 from ..support.durations import as_seconds
 from ..support.hash_seed import hash_seed_of, is_pinned
 from .failures import Inconclusive, NotDeterministic, ViolationFound
+from .real.patches import noting_state
 from .session_defaults import chosen_folder, failure_folder, first_seed
 
 if TYPE_CHECKING:
@@ -152,7 +153,7 @@ def simulate(
         given |= {"workload": limits.workload, "seeds": numbers, "faults": limits.faults}
         given["directory"] = chosen_folder(directory)
         return call_pinned(hash_seed_of(settings), simulate, **given | {"tested": subject.name})
-    with registry.lending({**subject.lent, **lent_workloads, **lent_faults}):
+    with registry.lending({**subject.lent, **lent_workloads, **lent_faults}), noting_state(subject.system):
         vocabulary = survey(subject.name, tuple(bugs), limits).vocabulary
         task = Task(subject.name, tuple(bugs), limits, vocabulary, sample=0, settings=settings or {})
         if check_determinism:

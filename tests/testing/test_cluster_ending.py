@@ -232,8 +232,17 @@ def test_nothing_is_demanded_after_a_fault_that_is_not_tolerated():
     cluster = Cluster(OneDurable, settings={"refuses": "read write"}).start()
     cluster.call("put", "x", "a")
     cluster.power_cut("n1")
-    with pytest.warns(IdleStep, match="doesn't claim to survive power-cut.*recovers=False"):
+    said = r'did not recover.*survive power-cut.*`tolerates = \("kill", "power-cut"\)`.*recovers=False'
+    with pytest.warns(IdleStep, match=said):
         cluster.check()
+
+
+@pytest.mark.filterwarnings("error")
+def test_after_such_a_fault_the_data_is_read_back_and_nothing_is_said_if_all_is_there():
+    with Cluster(OneDurable) as cluster:
+        cluster.call("put", "x", "a")
+        cluster.power_cut("n1")
+    assert ("get", "a") in [(line["f"], line.get("value")) for line in cluster._seen.lines]
 
 
 def test_a_lost_answer_is_within_any_fault_model():

@@ -11,7 +11,7 @@ from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
 from splitbrain.testing import Cluster, IdleStep, NeverHappened
 from splitbrain.testing.arguments import check_operation
-from tests.testing import redis_adapters
+from tests.testing import counting, redis_adapters
 from tests.testing.redis_adapters import (
     CutOffReplica,
     Hesitant,
@@ -37,7 +37,7 @@ def on_redis(test):
         ("redis", "register", ("write", "foo", "bar"), "writes whole numbers"),
         ("redis", "register", ("write", "foo", True), "writes whole numbers"),
         ("redis", "register", ("cas", "foo", [1, "2"]), "writes whole numbers"),
-        ("redis", "kv", ("put", "foo", 1), "writes texts"),
+        ("redis", "kv", ("put", "foo", [1]), "writes texts"),
         ("redis", "register", ("put", "foo", 1), "no operation 'put'"),
         ("etcd", "watch", ("put", "foo", 1), 'begin with "watch/"'),
         (One, "set", ("add", None, 1), "has no key"),
@@ -234,3 +234,22 @@ def test_but_not_if_the_system_claims_to_be_linearizable():
     cluster.call("add", "set", 1, at="n1")
     cluster.call("final-read", "set", at="n2")
     assert cluster.violations()
+
+
+@on_redis
+def test_a_store_of_texts_gets_a_number_as_its_text():
+    with Cluster("redis", workload="kv") as cluster:
+        cluster.call("put", "x", 1)
+        assert cluster.call("get", "x") == "1"
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+def test_a_global_that_a_simulation_has_changed_is_no_patch_but_another_still_is(monkeypatch):
+    for on in ("sim", "local"):
+        with Cluster(counting.Counting, on=on) as cluster:
+            cluster.call("put", "x", "a")
+    assert counting.STARTS
+    monkeypatch.setattr(counting, "STEP", 2)
+    with pytest.raises(UsageError, match="has changed STEP"):
+        Cluster(counting.Counting, on="local").start()

@@ -62,10 +62,31 @@ def test_a_failure_of_the_steps_is_not_blamed_on_the_ending():
     assert "recovers" not in str(failure.value)
 
 
-def test_nothing_is_demanded_after_a_fault_that_is_not_tolerated(tmp_path):
-    cluster = Cluster("redis", directory=tmp_path).start()
+class Volatile(One):
+    tolerates = ("pause",)
+
+    def start(self, node):
+        return ["redis-server", "--bind", node.address, "--protected-mode", "no", "--save", ""]
+
+
+def test_what_a_fault_that_is_not_tolerated_has_lost_is_only_a_warning():
+    cluster = Cluster(Volatile, workload="register").start()
     cluster.call("write", "x", 1)
-    cluster.begin("pause", "n1")
-    with pytest.warns(IdleStep, match="doesn't claim to survive pause"):
+    cluster.restart("n1")
+    with pytest.warns(IdleStep, match=r'Key "x".*`tolerates = \("pause", "kill"\)`'):
         cluster.check()
-    assert [line["f"] for line in history_in(tmp_path) if line["type"] == "ok"] == ["write"]
+
+
+def test_a_loss_that_the_steps_have_seen_fails_under_any_fault():
+    cluster = Cluster(Volatile, workload="register").start()
+    cluster.call("write", "x", 1)
+    cluster.restart("n1")
+    cluster.call("read", "x")
+    assert cluster.violations() == ("LIN",)
+
+
+def test_after_such_a_fault_nothing_is_said_if_all_is_there(tmp_path):
+    with Cluster("redis", directory=tmp_path) as cluster:
+        cluster.call("write", "x", 1)
+        cluster.begin("pause", "n1")
+    assert [line["f"] for line in history_in(tmp_path) if line["type"] == "ok"][:2] == ["write", "read"]

@@ -26,7 +26,7 @@ from ...simulation.administration import Administration
 from ...support.durations import as_seconds
 from ...support.server_records import ADAPTERS_MISTAKE
 from ...workloads.sets import SetWorkload
-from ..arguments import OddValue, check_operation, odd_value_behind, written_values
+from ..arguments import OddValue, as_it_is_kept, check_operation, odd_value_behind, written_values
 from ..failures import CallMisusedError
 from ..idle_steps import Place
 from ..operations import Load, Names, Operation, as_json, listed
@@ -61,7 +61,7 @@ class Clients(Faults):
     def _invoke(self, f: str, key: Any, value: Any, at: Names | None, *, must_succeed: bool) -> Operation:
         __tracebackhide__ = True
         key = as_json(key, "key")
-        value = as_json(value, "value")
+        value = as_it_is_kept(self._resolved, f, as_json(value, "value"))
         if odd := check_operation(self._case, self._resolved, f, key, value):
             self._odd_values.append(OddValue(Place.of_caller(), odd, key, written_values(f, value)))
         nodes = () if at is None else (self._node(at),) if isinstance(at, str) else self._members(at)
@@ -141,7 +141,7 @@ class Clients(Faults):
             raise CallMisusedError(str(odd))
         if operation.outcome == "ok":
             return operation.value
-        if ADAPTERS_MISTAKE in operation.completion:
+        if ADAPTERS_MISTAKE in operation.completion and not self._has_succeeded(f):
             raise CallMisusedError(operation.error)
         if f == "cas" and is_adapter(self.system) and was_served("fail", operation.error):
             return False  # the server has decided against it
@@ -150,6 +150,10 @@ class Clients(Faults):
         if self._odd_values and self._odd_values[-1].place == Place.of_caller():
             raise CallMisusedError(f"{self._odd_values[-1].sentence}\n{failure}")
         raise failure
+
+    def _has_succeeded(self, f: str) -> bool:
+        """Return whether a method of the adapter has worked, so that an error in it is the server's."""
+        return any(line["type"] == "ok" and line["f"] == f for line in self._seen.own_lines)
 
     def _call_once(self, f: str, key: Any, value: Any, at: Names | None) -> Operation:
         __tracebackhide__ = True

@@ -8,19 +8,23 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from splitbrain.histories import build_history
+from splitbrain.systems.contract import SECOND
 
 from ...errors import UsageError
 from ...judging.checks import check_consistency
 from ...judging.closing import CLOSING
+from ...judging.context import first_seen
 from ...judging.gather import history_of_workload
 from ...judging.judge import DEFAULT_TIMEOUT
+from ...judging.outage_context import is_about_service
+from ...judging.rules.judgement import RESTING_ON_SILENCE
 from ...report.run_page import write_report
 from ...spec.record import read_record
 from ...verdict import Cause, Verdict
 from ...workloads.sets import SetWorkload
 from ..arguments import odd_value_behind
 from ..deploying import in_words
-from ..driven_failures import IF_MEANT
+from ..driven_failures import IF_MEANT, warnings_among
 from ..failures import Inconclusive, ViolationFound
 from ..session_defaults import chosen_folder, failure_folder
 
@@ -34,6 +38,8 @@ if TYPE_CHECKING:
     from ...spec.resolve import Resolved
     from ..arguments import OddValue
     from .real_run import RealRun
+
+FINAL_PHASE = "final-phase-completed"
 
 
 class RealStore:
@@ -53,7 +59,11 @@ class RealStore:
 
 
 class RealEnding:
-    """A finished and judged scenario on real processes, whose verdict becomes the test's result."""
+    """A finished and judged scenario on real processes, whose verdict becomes the test's result.
+
+    With `closes`, the data is read back after the test's steps. Unless that `is_demanded`, what goes wrong
+    only then fails nothing, and `trouble` has a sentence on it.
+    """
 
     def __init__(
         self,
@@ -63,6 +73,7 @@ class RealEnding:
         odd_values: Sequence[OddValue],
         *,
         closes: bool,
+        is_demanded: bool,
     ) -> None:
         __tracebackhide__ = True
         self._resolved = resolved
@@ -74,9 +85,29 @@ class RealEnding:
         self._verdict = replace(
             Verdict.from_json(self._folder.read("verdict.json")), run=str(self._folder.path)
         )
+        self.trouble = ""
+        if closes and not is_demanded:
+            self._set_the_ending_aside()
         self.kinds = tuple(dict.fromkeys(violation.kind for violation in self._verdict.violations))
         if odd_values and self._verdict.valid is not True:
             self._blame_odd_values(odd_values)
+
+    def _set_the_ending_aside(self) -> None:
+        """Take what showed only after the test's steps out of the verdict, and tell it as `trouble`."""
+        verdict = self._verdict
+        late = [check for check in verdict.checks if self._is_of_the_ending(check)]
+        if not late:
+            return
+        worst = min(late, key=lambda check: not check.violations)
+        self.trouble = worst.violations[0].summary if worst.violations else worst.reason
+        checks = [check for check in verdict.checks if check not in late]
+        gates = [sanity_check for sanity_check in verdict.gates if sanity_check.gate != FINAL_PHASE]
+        self._verdict = replace(verdict, checks=checks, gates=gates)
+
+    def _is_of_the_ending(self, check: CheckResult) -> bool:
+        if check.valid is False:
+            return not self._showed_in_the_steps(check)
+        return check.valid == "unknown" and (check.checker == CLOSING or is_about_service(check))
 
     def _blame_odd_values(self, odd_values: Sequence[OddValue]) -> None:
         """Raise `UsageError` if the run has failed because the adapter can't handle a value of the test."""
@@ -113,7 +144,7 @@ class RealEnding:
             is_broken = any(check.checker == CLOSING for check in undecided)
             raise Inconclusive(f"{self._in_words()}\n{IF_MEANT}" if is_broken else self._in_words())
         self._store.discard()
-        return [check.reason for check in undecided]
+        return [*(check.reason for check in undecided), *warnings_among(self._verdict.remarks)]
 
     def _had_nothing_to_decide(self, check: CheckResult) -> bool:
         if check.checker == CLOSING:
@@ -157,15 +188,15 @@ class RealEnding:
         Otherwise it shows only afterwards, when the harness ends the faults and reads the data back.
         """
         ending = self._record.outcome.ending if self._record.outcome else None
-        if check.valid is not False or check.checker == CLOSING:
+        if check.valid is not False or check.checker in (CLOSING, *RESTING_ON_SILENCE):
             return False
         if ending is None or ending.final is None:
             return True
         if check.checker in self._resolved.of_history:
             steps = history_of_workload(build_history(self._own_lines), self._resolved.workload)
             return check_consistency(check.checker, self._resolved, steps, DEFAULT_TIMEOUT).valid is False
-        times = [violation.evidence.get("time") for violation in check.violations]
-        return not all(isinstance(time, int) and time >= ending.final for time in times)
+        times = [first_seen(found.to_json(), self._verdict.context or {}) for found in check.violations]
+        return not all(time is not None and time * SECOND >= ending.final for time in times)
 
     def _where_it_is(self) -> str:
         page, _ = write_report(self._folder)

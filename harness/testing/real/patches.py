@@ -8,6 +8,9 @@ that the test has set. So before refusing, the child takes a third snapshot in a
 splitbrain.testing.real.patches`), which starts with the test's original environment and folder. A name counts
 as patched only if the second and third snapshots agree on it.
 
+A global that a simulated run has changed, such as a count of starts, is the program's state and no patch.
+Simulated nodes run in the test's own process, so `noting_state` watches each simulation for such names.
+
 Only plain data is compared by value. A function is compared by its file and line, and any other object by its
 class.
 """
@@ -19,6 +22,7 @@ import os
 import pickle
 import subprocess
 import sys
+from contextlib import contextmanager
 from pathlib import Path, PurePath
 from types import CodeType, FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -30,7 +34,9 @@ from ...spec.resolve import resolve
 from ...support.python import python_command
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from splitbrain.systems.system import System
 
     from ...spec.resolve import Resolved
     from ...spec.run_spec import RunSpec
@@ -39,6 +45,7 @@ MAX_DEPTH = 6
 """Data that is nested deeper than this is not compared, so that a cycle does no harm."""
 _FIRST_ENVIRONMENT = dict(os.environ)
 _FIRST_FOLDER = os.path.realpath(os.curdir)
+_CHANGED_BY_SIMULATIONS: set[str] = set()
 
 
 class Description(NamedTuple):
@@ -56,13 +63,31 @@ class Description(NamedTuple):
 
 def describe(resolved: Resolved) -> Description:
     """Return a snapshot of the attributes and globals of a run's classes, as this process has them."""
-    values: dict[str, set[str]] = {}
-    for tested in (resolved.system, resolved.workload, *resolved.classes.values()):
-        for owner in filter(_can_be_patched, tested.__mro__):
-            for copy in _copies(owner):
-                for name, value in _parts(copy):
-                    values.setdefault(name, set()).add(_as_text(value))
+    values = _snapshot((resolved.system, resolved.workload, *resolved.classes.values()))
     return Description(values, _FIRST_ENVIRONMENT, _FIRST_FOLDER)
+
+
+@contextmanager
+def noting_state(system: type[System]) -> Iterator[None]:
+    """Surround a simulation of a system in this process, so that what it changes is not taken for a patch."""
+    classes = (system, *(role.node for role in system.roles.values()))
+    before = _snapshot(classes)
+    try:
+        yield
+    finally:
+        changed = (name for name, texts in _snapshot(classes).items() if texts != before.get(name))
+        _CHANGED_BY_SIMULATIONS.update(changed)
+
+
+def _snapshot(classes: Iterable[type]) -> dict[str, set[str]]:
+    values: dict[str, set[str]] = {}
+    owners = dict.fromkeys(owner for tested in classes for owner in tested.__mro__)
+    for owner in filter(_can_be_patched, owners):
+        for copy in _copies(owner):
+            for name, value in _parts(copy):
+                if name not in _CHANGED_BY_SIMULATIONS:
+                    values.setdefault(name, set()).add(_as_text(value))
+    return values
 
 
 def refuse_patches(of_test: Description, spec: RunSpec, resolved: Resolved) -> None:
