@@ -35,6 +35,8 @@ class Row(NamedTuple):
     on_push: bool
     needs: tuple[str, ...]
     limit: str
+    excuse: str
+    says: str
 
 
 class Result(NamedTuple):
@@ -67,6 +69,8 @@ def _row(folder, name, entry, side):
         on_push=entry.get("push", False),
         needs=tuple(entry.get("needs", ())),
         limit=entry.get(f"{side}_limit", ""),
+        excuse=entry.get("excuse", ""),
+        says=entry.get(f"{side}_says", ""),
     )
 
 

@@ -37,3 +37,4 @@ def test_a_program_gets_its_right_verdict(row, tmp_path, conclusive):
         lambda ended: stored_verdict(ended) if row.is_real else {},
     )
     assert result.verdict == row.verdict, f"$ {row.command}\n{output}"
+    assert row.says in " ".join(output.split()), f"$ {row.command}\n{output}"

@@ -82,3 +82,16 @@ def test_no_answer_without_the_backup():
         c.call("write", "x", 1)
         c.hold("copied")
         assert c.wait(c.invoke("write", "x", 2)).outcome != "ok"
+
+
+class Persistent(Cache):
+    """Claims to keep its data over a kill, and says nothing of pauses."""
+
+    tolerates = ("kill",)
+
+
+def test_a_lost_write_after_a_fault_that_is_not_tolerated():
+    with Cluster(Persistent if BAD else Cache) as c:
+        c.call("write", "x", 1)
+        c.end(c.begin("pause", "n1"))
+        c.restart("n1")

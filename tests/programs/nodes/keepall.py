@@ -26,3 +26,9 @@ class Unlogged(Audited):
 
 class Bad(Good):
     roles = {"server": Role(Unlogged, fixed=True)}
+
+
+class Claims(Good):
+    """Keeps its whole log too, but says that it doesn't."""
+
+    bounded_log = True
