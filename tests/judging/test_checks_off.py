@@ -43,7 +43,8 @@ def test_how_an_invariant_is_checked(system, of_disks, of_quorums):
 
 
 class InMemory(Service):
-    nodes, workloads = 1, ("read-write",)
+    nodes = 1
+    workloads = ("read-write",)
 
     def main(self):
         self.data = {}

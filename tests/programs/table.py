@@ -35,8 +35,8 @@ class Row(NamedTuple):
     on_push: bool
     needs: tuple[str, ...]
     limit: str
-    excuse: str
-    says: str
+    excuse: str = ""
+    says: str = ""
 
 
 class Result(NamedTuple):

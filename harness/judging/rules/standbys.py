@@ -9,8 +9,8 @@ taken for standbys if, besides, there is a sign that the system has some:
 - a node has refused before any fault, in this run or in a repeat of it that begins without faults; or
 - one of the refusing nodes has never served, and was hit by no fault.
 
-A scenario may have neither sign. Then one serving node is enough, since a test of a failover between two nodes
-has to pass. But faults that have broken all other nodes look the same, so the scenario gets a warning.
+A scenario may have neither sign. Then one serving node is enough, since a test of a failover between two
+nodes has to pass. But faults that have broken all other nodes look the same, so the scenario gets a warning.
 """
 
 from __future__ import annotations

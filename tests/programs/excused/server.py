@@ -3,6 +3,7 @@
 A habit is something that a correct server may do, or a bug that looks like it.
 """
 
+import itertools
 import json
 import os
 import random
@@ -22,7 +23,7 @@ was_restarted = Path("log").exists()
 began = time.monotonic()
 data = {}
 lock = threading.Lock()
-served = 0
+served = itertools.count(1)
 
 
 def leave(status, why, after=0.0):
@@ -37,7 +38,7 @@ def leave(status, why, after=0.0):
 
 
 def recover():
-    for line in Path("log").read_bytes().split(b"\n")[:-1] if was_restarted else ():
+    for line in Path("log").read_bytes().split(b"\n")[:-1]:
         if line[:8] != b"%08x" % zlib.crc32(line[8:]):
             if habit == "exits-later":
                 continue
@@ -90,14 +91,12 @@ def refusal(kind, key):
 
 
 def answer(kind, key, value=None):
-    global served
     if kind == "leave":
         leave(*((2, PANIC) if habit == "panics" else (0, "bye")), after=0.05)
         return {"done": True}
     if reply := refusal(kind, key):
         return reply
-    served += 1
-    if habit == "recycled" and served == 15:
+    if habit == "recycled" and next(served) == 15:
         leave(0, "recycled", after=0.05)
     if address != store:
         reply = forward([kind, key, value])
@@ -144,7 +143,8 @@ PANIC = "panic: runtime error: index out of range"
 CHILD = "import os, signal; os.kill(os.getpid(), signal.%s)"
 ON_STOP = {"exits-3": (3, "terminated"), "panics-when-stopped": (2, PANIC)}
 
-recover()
+if was_restarted:
+    recover()
 log = open("log", "ab", buffering=0)
 if habit in ON_STOP:
     signal.signal(signal.SIGTERM, lambda *_: leave(*ON_STOP[habit]))

@@ -133,7 +133,8 @@ class LosesAnIndexEntry(ErrsOnAbsence):
 
 
 class Booking(Workload):
-    name, summary = "booking", "sell seats, and look at the plan"
+    name = "booking"
+    summary = "sell seats, and look at the plan"
     functions = ("sell", "look")
     checked_properties = ("./hiding.py:AnyAnswer",)
 
@@ -142,7 +143,8 @@ class Booking(Workload):
 
 
 class AnyAnswer(Property):
-    name, summary = "any-answer", "each answer is a number"
+    name = "any-answer"
+    summary = "each answer is a number"
 
     def check(self, run):
         for operation in run.operations:
@@ -253,7 +255,8 @@ class RarelyHangs(Unlucky):
 class Brittle(Property):
     """A property with a slip of its own, which one run in many meets."""
 
-    name, summary = "brittle", "raises on some histories"
+    name = "brittle"
+    summary = "raises on some histories"
     every = 97
 
     def check(self, run):
