@@ -83,14 +83,22 @@ def client_of_nodes(workload: Any) -> Requests:
 
 @cache
 def examples(name: str) -> list[Example]:
-    """Return an example of each operation of a workload: a short one, whose result shows something."""
+    """Return an example of each operation of a workload: a short one, whose result shows something.
+
+    An operation that is sent both with and without a value gets two.
+    """
     workload = registry.find("workloads", name).value
     functions = (*workload.functions, *workload.other_functions)
     done: list[Example] = []
     for seed in SEEDS:
         done += _successes(name, seed)
         if {each.f for each in done} >= {*functions}:
-            return [min((each for each in done if each.f == f), key=_dullness) for f in functions]
+            groups = [
+                [each for each in done if each.f == f and (each.value is not None) == has_value]
+                for f in functions
+                for has_value in (False, True)
+            ]
+            return [min(group, key=_dullness) for group in groups if group]
     raise ValueError(f"Some operation of the workload {name} has never succeeded, so it has no example.")
 
 

@@ -4,7 +4,7 @@ import pytest
 
 import splitbrain
 from splitbrain.judging.remarks.out_of_reach import remarks_on_handlers
-from splitbrain.systems import Node, Requests, Role, System
+from splitbrain.systems import Node, Requests, Role, System, Transactions
 from splitbrain.systems.raft.system import RaftSystem
 from splitbrain.workloads.sets import SetWorkload
 
@@ -34,9 +34,6 @@ class Gets(Node):
     def serve_write(self, request, key, value): ...
 
 
-class OwnRequests(Requests): ...
-
-
 def test_a_run_names_the_handler_and_the_nearest_name(tmp_path):
     verdict = splitbrain.run(f"{__file__}:Misspelt", on="sim", faults=[], time_limit=1, store=tmp_path)
     remark = "No workload of misspelt calls Lists.serve_finalread; the nearest name is serve_final_read."
@@ -49,6 +46,6 @@ def test_the_usual_client_sends_a_get_as_a_read():
     assert "Gets.serve_get;" in remark
 
 
-@pytest.mark.parametrize("system", [RaftSystem, type("Own", (Misspelt,), {"client": OwnRequests()})])
-def test_nothing_is_said_of_built_in_handlers_or_with_a_client_of_the_users(system):
+@pytest.mark.parametrize("system", [RaftSystem, type("Own", (Misspelt,), {"client": Transactions()})])
+def test_nothing_is_said_of_built_in_handlers_or_with_a_client_that_renames_requests(system):
     assert list(remarks_on_handlers(system, [SetWorkload])) == []

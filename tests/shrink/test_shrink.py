@@ -10,7 +10,7 @@ from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.shrink.remove import conditions
-from splitbrain.shrink.shrinker import Pass, shrink
+from splitbrain.shrink.shrinker import Pass, _Search, shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.edits import incidents
 from splitbrain.simulation.simulate import simulate
@@ -173,6 +173,16 @@ def test_the_same_runs_give_the_same_result_however_many_processes_try(stormy_wr
     assert alone == several
     assert alone.runs == 40
     assert not alone.complete
+
+
+@pytest.mark.slow
+def test_a_pass_that_has_removed_nothing_is_not_repeated_under_other_seeds(monkeypatch):
+    case = failing(STORMY_READ)
+    shrunk = shrink(case, seconds=None, runs=1500)
+    monkeypatch.setattr(_Search, "_first", lambda search, cases, keeps_seed: search._trier.first(cases))
+    thorough = shrink(case, seconds=None, runs=1500)
+    assert shrunk.after == thorough.after
+    assert shrunk.runs < thorough.runs
 
 
 @pytest.mark.costly

@@ -40,12 +40,12 @@ def remarks_on_handlers(system: type[System], used: Iterable[type[Workload]]) ->
     """Yield a remark for each `serve_` method of the user's that no workload can call.
 
     The workloads are those that the system lists, and those that the test has `used`. Nothing is said if the
-    system has a client of its own, which may send any request.
+    system has another client than the two general ones, since that may rename its requests.
     """
     nodes = [role.node for role in system.roles.values() if issubclass(role.node, Node)]
     own = {name: node for node in nodes for name in _own_handlers(node)}
     client = system.client
-    if not (own and isinstance(client, Requests) and is_ours(type(client))):
+    if not own or type(client) not in (Requests, KeyValueRequests):
         return
     try:
         listed = registry.references(system, system.workloads)

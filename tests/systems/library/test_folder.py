@@ -59,3 +59,13 @@ def test_a_write_through_a_memory_map_is_seen(folder, name):
         assert not changed(folder)
         mapped[:] = b"new"
         assert changed(folder)
+
+
+def test_an_open_file_that_is_not_mapped_is_read_only_after_a_write(folder, monkeypatch):
+    folder.may_be_mapped = False
+    with FileIO(folder.path / "file", "w") as file:
+        assert changed(folder)
+        file.write(b"data")
+        assert changed(folder)
+        monkeypatch.delattr(folders, "_read")
+        assert not changed(folder)

@@ -253,3 +253,18 @@ def test_an_interrupt_stops_a_program_through_a_bare_except(scripts, request):
     )
     with pytest.raises(KeyboardInterrupt):
         scripts(script).run()
+
+
+def test_a_write_through_a_memory_map_survives_a_kill(scripts):
+    script = """
+        import mmap
+        if os.path.exists("file"):
+            print(open("file").read(), flush=True)
+        else:
+            open("file", "w").write("old")
+            file = open("file", "r+b")
+            mapped = mmap.mmap(file.fileno(), 0)
+            time.sleep(0.5)
+            mapped[:] = b"new"
+    """
+    assert scripts(script).at(1, Kill("n1")).at(2, Restart("n1")).run().printed["n1"] == ["new"]
