@@ -21,14 +21,12 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.contract import BaseNode
-from splitbrain.systems.external import WHOLE_PROGRAM, External
+from splitbrain.systems.external import UNMETERED, WHOLE_PROGRAM, External
 from splitbrain.systems.library import Library
 from splitbrain.systems.lockstep import Lockstep
 from splitbrain.systems.node import Node, compacts_its_log
-from splitbrain.systems.service import Service
 
 from ..backends.capabilities import can
-from ..backends.sim.invariants import UNMETERED
 from .simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
@@ -147,9 +145,11 @@ def rules_of(node: type[BaseNode]) -> dict[str, str]:
     is that of the base class which first defines the method. So a subclass that overrides a method, as a
     seeded bug does, doesn't change its label.
     """
+    if can(node, WHOLE_PROGRAM):  # its process calls the methods of its own copy of the class
+        return {}
     inherited_names = {*dir(Node)}
     if issubclass(node, External):
-        inherited_names.update(dir(Service if can(node, WHOLE_PROGRAM) else Library), dir(Lockstep))
+        inherited_names.update(dir(Library), dir(Lockstep))
     rules: dict[str, str] = {}
     for base in reversed(node.__mro__):
         if base is BaseNode or not issubclass(base, BaseNode):

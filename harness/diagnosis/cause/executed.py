@@ -12,7 +12,8 @@ from itertools import chain, repeat, takewhile
 from traceback import walk_stack, walk_tb
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...backends.sim.invariants import UNMETERED
+from splitbrain.systems.external import UNMETERED
+
 from ...simulation.simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:

@@ -10,9 +10,11 @@ import pytest
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from splitbrain.diagnosis.cause.locate import trace_lines
 from splitbrain.judging.remarks.out_of_reach import remarks_on_service_files
 from splitbrain.runner.prepare import prepare
 from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.coverage import measure
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.options import RunOptions
 from splitbrain.spec.resolve import resolve
@@ -102,6 +104,14 @@ def test_a_case_of_an_earlier_release_switches_no_threads_there(case_of):
     case = case_of({"s.py": RACY + TABLE})
     assert held_in(judged(case)[1]) == {"s.py"}
     assert held_in(judged(replace(case, copies_services=UNSET))[1]) == set()
+
+
+@pytest.mark.costly
+def test_a_run_goes_the_same_way_while_its_coverage_is_measured_or_its_story_is_told(case_of):
+    case = case_of({"s.py": RACY + TABLE})
+    lines = judged(case)[1].lines
+    assert measure(case, resolve(case))[0].lines == lines
+    assert trace_lines(case).outcome.lines == lines
 
 
 HARMLESS = {
