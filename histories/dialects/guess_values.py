@@ -9,6 +9,7 @@ from __future__ import annotations
 from itertools import product
 from typing import TYPE_CHECKING, Any
 
+from ..pieces import Pieces
 from . import vocabulary
 from .guess_arguments import (
     guess_arguments,
@@ -98,14 +99,14 @@ def _codes_by_data(guess: Guess, codes: Sequence[str]) -> dict[str, str]:
         return {}
     named = {}
     for code in codes:
-        pieces = tuple(each for each in given[code] if isinstance(each, str))
+        pieces = Pieces(each for each in given[code] if isinstance(each, str))
         if used(expected, code):
             named[code] = "cas"
         elif not given[code]:
             named[code] = "get" if returned[code] else "delete"
-        elif any(isinstance(value, str) and value not in pieces and value.endswith(pieces) for value in read):
+        elif any(isinstance(value, str) and value not in pieces and pieces.end(value) for value in read):
             named[code] = "append"
-        elif not set(read).isdisjoint(given[code]) or any(str(value).startswith(pieces) for value in read):
+        elif not set(read).isdisjoint(given[code]) or any(pieces.begin(str(value)) for value in read):
             named[code] = "put"
     return named if "put" in named.values() or "append" in named.values() else {}
 
