@@ -36,7 +36,7 @@ A key begins anew in its next turn, so the time changes the order of the work, a
 PROBE_CONFIGURATIONS = 15_000
 """Once a key of a user's model is put off, the plain walk tries this many on each later key."""
 SHORT_TURN_SECONDS = 0.05
-"""If that refutes one, the others get only this turn, since the list of invalid keys is incomplete anyway."""
+"""A key's turn once one is refuted and another put off: the list of invalid keys has gaps anyway."""
 EASY_MAX_CALLS = 12
 """A key with at most this many calls is decided at once, and never postponed in favour of others."""
 
@@ -89,8 +89,8 @@ class KeyScheduler:
 
         Once a key is put off, the later ones are probed, so that an easy violation doesn't wait for its turn.
         """
-        probed: dict[int, KeyOutcome] | None = None
-        seconds = self._first_turn
+        probed: dict[int, KeyOutcome] = {}
+        is_any_put_off = is_any_refuted = False
         for first in range(0, len(self._keys), KEYS_PER_BATCH):
             batch = self._keys[first : first + KEYS_PER_BATCH]
             orders = self._orders_of_short_keys(batch)
@@ -98,15 +98,18 @@ class KeyScheduler:
                 self._budget.progress.key = first + place + 1
                 if place in orders:
                     yield KeyOutcome(calls, Linearization(orders[place]), "zones")
-                elif probed and first + place in probed:
-                    yield probed[first + place]
-                else:
-                    key = self._take_turn(calls, seconds, is_alone=len(self._keys) == 1)
-                    if key.is_put_off and probed is None:
-                        probed = self._probe(first + place + 1)
-                        if any(isinstance(each.outcome, Refutation) for each in probed.values()):
-                            seconds = min(seconds, SHORT_TURN_SECONDS)
-                    yield key
+                    continue
+                longest = SHORT_TURN_SECONDS if is_any_put_off and is_any_refuted else FIRST_TURN_SECONDS
+                seconds = min(longest, self._first_turn)
+                key = probed.get(first + place) or self._take_turn(
+                    calls, seconds, is_alone=len(self._keys) == 1
+                )
+                is_any_refuted |= isinstance(key.outcome, Refutation)
+                if key.is_put_off and not (is_any_put_off or is_any_refuted):
+                    probed = self._probe(first + place + 1)
+                    is_any_refuted = any(isinstance(each.outcome, Refutation) for each in probed.values())
+                is_any_put_off |= key.is_put_off
+                yield key
 
     def _probe(self, first: int) -> dict[int, KeyOutcome]:
         """Walk briefly through the keys from `first` on, until one is refuted.
