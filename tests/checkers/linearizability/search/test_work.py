@@ -12,13 +12,15 @@ from splitbrain.checkers.linearizability.explain.prefix import longest_prefix
 from splitbrain.checkers.linearizability.fast import banks
 from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.search import optimistic
+from splitbrain.checkers.linearizability.search.compiled import run
 from splitbrain.checkers.models import BUILT_IN
 from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history
 
 BENCHMARKS = Path(__file__).parents[4] / "benchmarks"
 
-Texts = runpy.run_path(str(BENCHMARKS / "own_model.py"))["Texts"]
+OWN_MODELS = runpy.run_path(str(BENCHMARKS / "own_model.py"))
+Texts = OWN_MODELS["Texts"]
 MODELS = {model.name: model for model in BUILT_IN}
 
 
@@ -100,3 +102,15 @@ def test_replaying_the_order_before_a_violation_keeps_to_the_budget():
     with pytest.raises(BudgetExceeded):
         longest_prefix(history, model, stuck, Budget(50, clock=lambda: len(steps)))
     assert len(steps) == 50
+
+
+@pytest.mark.costly
+def test_a_users_model_with_endless_states_gets_the_compiled_search(monkeypatch):
+    searches = []
+    prepare = run.prepare
+    monkeypatch.setattr(
+        run, "prepare", lambda *key, **how: searches.append(prepare(*key, **how)) or searches[-1]
+    )
+    history = build_history(history_of("Stock", 10_000, broken=True, seed=1))
+    assert check_linearizable(history, OWN_MODELS["Stock"]).valid is False
+    assert (searches[0].is_partial, searches[0].has_left_table) == (True, False)
