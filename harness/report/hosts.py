@@ -110,5 +110,5 @@ def _lacks(report: Report) -> list[str]:
         why = report.told.get(
             "tc", "This kernel has no netem, the Linux module that delays and drops packets."
         )
-        lacks.append(f"no tc, so proxies slow links down instead: {why}")
+        lacks.append(f"proxies slow links down in place of tc. {why}")
     return lacks

@@ -109,7 +109,7 @@ def test_hosts_that_can_be_used_are_told_with_what_they_have(servers, tmp_path, 
     told = capsys.readouterr().out
     assert [line.partition(":")[0] for line in told.splitlines()[:3]] == servers.names
     assert told.splitlines()[-1].startswith("All 3 hosts are usable")
-    assert told.count("no tc") <= 1
+    assert told.count("in place of tc") <= 1
     assert "Python 3." in told
     assert "GB free" in told
     assert main(["hosts", "clean", "--hosts", str(listed), "--json"]) == 0

@@ -252,7 +252,7 @@ def test_a_bug_that_shows_first_in_every_run_does_not_hide_another(tmp_path):
     assert splitbrain("check", second["run"], folder=tmp_path).stdout.startswith('INVALID  Key "k1"')
     assert second["finding"] in splitbrain("findings", folder=tmp_path).stdout
     shrunk = json.loads(splitbrain("shrink", second["run"], "--runs=1", "--json", folder=tmp_path).stdout)
-    assert splitbrain("check", shrunk["files"][1], folder=tmp_path).stdout.startswith('INVALID  Key "k1"')
+    assert splitbrain("check", shrunk["files"][-1], folder=tmp_path).stdout.startswith('INVALID  Key "k1"')
 
 
 @pytest.mark.cluster
