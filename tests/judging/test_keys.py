@@ -1,10 +1,12 @@
 """What worked before the faults works after them: each key, and the final reads."""
 
 import pytest
+from msgspec.structs import replace
 
 from splitbrain.judging.rules.keys import final_reads_answered, judge_keys
 from splitbrain.runner.key_rounds import unused_keys
-from tests.judging.stories import CONFLICT, ROT, asked, ending, facts, fault, outcome
+from splitbrain.support.server_records import ABANDONED
+from tests.judging.stories import CONFLICT, ROT, asked, ending, facts, fault, ns, outcome
 
 END = ending(final=10, read_back=10, keys=2)
 OTHER_KEY = asked("n1 n2", 0, 40, key="good")
@@ -125,6 +127,13 @@ def test_an_error_in_a_method_that_has_worked_is_the_servers_and_the_verdict_say
     assert violation.kind == "UNREADABLE"
     assert "mine.py, line 3" in violation.summary
     assert "mend that line" in violation.summary
+
+
+def test_a_request_that_an_interrupt_abandoned_is_no_refusal_and_hides_none():
+    abandoned = [replace(refused(10.5)[0], status="info", error=ABANDONED, ended=ns(10.1))]
+    assert judged(OTHER_KEY, BEFORE, abandoned) == ""
+    assert judged(OTHER_KEY, BEFORE, refused(), abandoned) == "UNREADABLE"
+    assert judged(OTHER_KEY, BEFORE, refused(12), abandoned) == "did-not-serve"
 
 
 def test_no_key_is_blamed_under_a_fault():
