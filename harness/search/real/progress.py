@@ -93,6 +93,8 @@ class Progress:
     last_new: int = 0
     """The number of the last run that showed new coverage, such as a new kind of log line."""
     running: int = 0
+    waiting_for: str = ""
+    """What the search waits for once its time is up, such as "seed 3 to end"."""
     most_at_once: int = 0
     seconds: float = 0.0
     interrupted: bool = False

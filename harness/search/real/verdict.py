@@ -203,6 +203,12 @@ def _tested(case_run: CaseRun) -> list[tuple[list[str], float]]:
     ]
 
 
+def _without_effect(case_run: CaseRun) -> set[str]:
+    """Return the kinds of fault that a run began, but never with an effect, as on a node that had stopped."""
+    begun = {occurrence["fault"] for occurrence in case_run.occurrences}
+    return begun.difference(case_run.result.tested or begun)
+
+
 def _fault_counts(space: RealSpace, case_runs: Sequence[CaseRun]) -> dict[str, int]:
     counts: Counter[str] = Counter()
     for case_run in case_runs:
@@ -213,7 +219,8 @@ def _fault_counts(space: RealSpace, case_runs: Sequence[CaseRun]) -> dict[str, i
                 if occurrence.get("took_effect", True)
             )
         else:
-            counts.update(fault.fault for episode in case_run.case.episodes for fault in episode.faults)
+            planned = (fault.fault for episode in case_run.case.episodes for fault in episode.faults)
+            counts.update(name for name in planned if name not in _without_effect(case_run))
     optional = filter(counts.get, (*space.weather, *space.final))
     return {space.title(name): counts[name] for name in (*space.faults, *optional)}
 

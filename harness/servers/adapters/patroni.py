@@ -73,7 +73,8 @@ class Patroni(PostgreSQL):
             "name": node.name,
             "etcd3": {"hosts": stores},
             "restapi": dict.fromkeys(("listen", "connect_address"), f"{node.address}:{REST_PORT}"),
-            "bootstrap": {"dcs": shared, "initdb": ["no-sync"]},
+            # Only what `prepare` writes is made durable for a server, so this initdb must not skip its sync.
+            "bootstrap": {"dcs": shared},
             "postgresql": postgresql,
             "watchdog": {"mode": "off"},  # it would reset the host
         }

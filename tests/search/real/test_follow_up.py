@@ -5,6 +5,7 @@ import shlex
 from functools import partial
 from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -50,6 +51,16 @@ def test_a_cluster_that_rests_for_a_moment_makes_no_room_for_another(monkeypatch
         machine["_idle_seconds"] += 2 * (2 - demand)
         answers.append(capacity.has_room(1))
     assert answers[-1] is has_room
+
+
+def test_a_busy_machine_gets_some_light_clusters_until_one_has_an_outage(monkeypatch):
+    for name, value in {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": 2}.items():
+        monkeypatch.setattr(runs, name, lambda value=value: value)
+    capacity = runs.Capacity(None, runs.OF_DENSE_CASES)
+    assert [capacity.has_room(running) for running in (3, 4)] == [True, False]
+    load = SimpleNamespace(rate=10)
+    capacity.back_off(3, load, load, has_served=False)
+    assert [capacity.has_room(running) for running in (1, 2)] == [True, False]
 
 
 @pytest.mark.parametrize(("ended", "has_room"), [(0, False), (1, True)])
