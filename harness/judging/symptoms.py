@@ -13,6 +13,9 @@ Say `write 1` and then `write 2` succeed, and a read returns 1. If the next read
 stale. If another client reads 1 as well, and nobody reads 2, the write was lost. If the key was overwritten
 before either could show, the history doesn't tell, and the symptom is `MISSED_WRITE`.
 
+A node that is cut off, or has just been paused, may be the only one to lack the write. So its answers can
+show a stale read, but never a lost write.
+
 An operation's `invoke` and `complete` are positions in the history.
 """
 
@@ -38,20 +41,24 @@ Each write is compared with each answer, and a key may have many thousands of bo
 """
 
 
-def with_symptoms(result: CheckResult, history: History) -> CheckResult:
-    """Mark each violation in which an operation missed a write as a stale read or a lost write, if known."""
+def with_symptoms(result: CheckResult, history: History, isolated: Collection[int] = ()) -> CheckResult:
+    """Mark each violation in which an operation missed a write as a stale read or a lost write, if known.
+
+    `isolated` has the positions of the operations that were answered by a node that was cut off or paused.
+    """
     keys = [
         violation.evidence.get("key") for violation in result.violations if missed_a_write(violation.evidence)
     ]
     if not keys:
         return result
     operations = [op for op in history if op.key in keys and op.status != "fail"]
-    return replace(
-        result, violations=tuple(_name_symptom(violation, operations) for violation in result.violations)
-    )
+    named = (_name_symptom(violation, operations, isolated) for violation in result.violations)
+    return replace(result, violations=tuple(named))
 
 
-def _name_symptom(violation: Violation, operations: Sequence[Operation]) -> Violation:
+def _name_symptom(
+    violation: Violation, operations: Sequence[Operation], isolated: Collection[int]
+) -> Violation:
     evidence = violation.evidence
     on_key = [op for op in operations if op.key == evidence.get("key")]
     # `stuck` is the position of the operation that the checker could not order.
@@ -59,10 +66,12 @@ def _name_symptom(violation: Violation, operations: Sequence[Operation]) -> Viol
     if blamed is None or not missed_a_write(evidence):
         return violation
     in_witness = {op["position"] for op in evidence["operations"]}
-    return replace(violation, evidence={**evidence, SYMPTOM: _classify(blamed, on_key, in_witness)})
+    return replace(violation, evidence={**evidence, SYMPTOM: _classify(blamed, on_key, in_witness, isolated)})
 
 
-def _classify(blamed: Operation, on_key: Sequence[Operation], in_witness: Collection[int]) -> str:
+def _classify(
+    blamed: Operation, on_key: Sequence[Operation], in_witness: Collection[int], isolated: Collection[int]
+) -> str:
     """Return whether the `blamed` operation, which missed a write, shows a stale read or a lost write.
 
     The module's docstring has the rules.
@@ -99,11 +108,13 @@ def _classify(blamed: Operation, on_key: Sequence[Operation], in_witness: Collec
         return STALE_READ
 
     # Lost: the old value has taken the place of the write.
+    of_connected_nodes = [op for op in agreeing if op.invoke not in isolated]
     another_client_agrees = any(
-        op.process != blamed.process and op.invoke < overwritten_at for op in agreeing
+        op.process != blamed.process and op.invoke < overwritten_at for op in of_connected_nodes
     )
     key_ended_with_it = not further_writes
-    if another_client_agrees or blamed.f == "cas" or key_ended_with_it:
+    is_conclusive = blamed.invoke not in isolated and (blamed.f == "cas" or key_ended_with_it)
+    if another_client_agrees or is_conclusive:
         return LOST_WRITE
     return MISSED_WRITE
 

@@ -24,6 +24,7 @@ The `evidence` of a fault lists its actions. That of a violation has some of the
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import Counter
 from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -32,6 +33,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.events import DiskPoint, NodeGaveUp
 from ...findings.shapes import SIGNATURE
+from ...findings.titles import missed_a_write
 from ...verdict import Aside
 from ..context import injection_times
 from ..rules.thresholds import SETTLE
@@ -286,6 +288,9 @@ def last_strike(
         return None
     evidence = violations[0].evidence
     crashes = [record for record in faults_before(records, evidence, history) if _crash_actions(record)]
+    if missed_a_write(evidence) and (sent := _start_of_witness(evidence, history)) is not None:
+        # A crash that was over before the write was sent can't have lost it.
+        crashes = [record for record in crashes if record.cleared is None or record.cleared >= sent]
     if not crashes:
         return None
     of_the_node = [record for record in crashes if evidence.get("node") in record.nodes]
@@ -299,6 +304,12 @@ def last_strike(
             if "saved" in action["outcome"]
         },
     }
+
+
+def _start_of_witness(evidence: Mapping[str, Any], history: History) -> int | None:
+    """Return when the first of the operations that prove a violation was sent, if the history has times."""
+    index = bisect_left(history.invoke, min(op["position"] for op in evidence["operations"]))
+    return history[index].time if index < len(history) else None
 
 
 def _what_was_lost(crashes: Sequence[FaultRecord], evidence: Mapping[str, Any]) -> list[str]:

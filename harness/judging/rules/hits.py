@@ -20,6 +20,7 @@ from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import Caveat
 
 from ...agent.disk.crash_points import WITHOUT_DATA
+from .excuses import harm_behind_exit
 from .facts import LOAD, once_for_facts
 from .thresholds import SETTLE
 
@@ -52,6 +53,32 @@ def misses(facts: Facts) -> dict[str, str]:
     return reasons
 
 
+@once_for_facts
+def skipped_faults(facts: Facts) -> set[str]:
+    """Return the ids of the faults that could do nothing, because another fault had made their nodes stop.
+
+    A server may exit on a full disk, say. Maintenance or a power cut that comes then is no error of the run.
+    """
+    skipped = set()
+    for fault in facts.faults:
+        time = facts.injection_of(fault)
+        nodes = [facts.nodes[name] for name in fault.nodes if name in facts.nodes]
+        has_done_nothing = time is not None and not fault.took_effect and fault.has_ended
+        if has_done_nothing and nodes and all(_had_stopped(facts, node, fault) for node in nodes):
+            skipped.add(fault.id)
+    return skipped
+
+
+def _had_stopped(facts: Facts, node: NodeRecord, fault: FaultRecord) -> bool:
+    """Return whether a node's latest process had exited by itself, and rightly, by the end of a fault."""
+    end = fault.ended or facts.now
+    earlier = [incarnation for incarnation in node.lives if incarnation.started <= end]
+    if not earlier or earlier[-1].end > end or earlier[-1].asked:
+        return False
+    harm = harm_behind_exit(facts, node, earlier[-1])
+    return harm is not None and harm.fault != fault.fault
+
+
 def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) -> bool:
     """Return whether a server had begun to do its work when a fault hit it at `time`."""
     incarnations = node.lives[: bisect_right(node.lives, time, key=lambda incarnation: incarnation.started)]
@@ -81,6 +108,8 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
             f"Not tested: whether a child process of {listed(hidden)} crashed. Linux reports that only to "
             "root, outside containers."
         )
+    if skipped := sorted(skipped_faults(facts)):
+        yield Caveat(f"Not tested: {listed(skipped)}, whose nodes had stopped because of another fault.")
     if why := only_killed(facts.faults):
         yield Caveat(f"Not tested: {why}. That is as it should be for a role that keeps no data.")
     if not facts.claims_to_serve or facts.after_faults is None or not facts.attempts.all.last_served():

@@ -13,7 +13,7 @@ class Store(Servers):
     nodes = 1
     port = 7000
     workloads = ("read-write",)
-    tolerates = ("kill", "full-disk", "bit-rot")
+    tolerates = ("kill", "power-cut", "full-disk", "bit-rot")
     recovery = 1.0
     startup = 5.0
     settings = {"habit": "none"}
