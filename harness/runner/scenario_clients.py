@@ -57,6 +57,18 @@ class ScenarioClients:
         self._used.add(threads[0])
         return threads[0]
 
+    def take_untied(self, node: str) -> int:
+        """Return an idle client thread that may send to any node, if possible one that begins with `node`.
+
+        Raises:
+            UsageError: all such threads are busy.
+        """
+        nearest = (
+            thread for thread in self.free_threads(None) if self._served[thread % len(self._served)] == node
+        )
+        thread = next(nearest, None)
+        return self.take(()) if thread is None else thread
+
     def free_threads(self, node: str | None) -> list[int]:
         """Return the idle threads that ask only `node`, or for None those that may ask any node."""
         return [thread for thread in self._idle_threads(node) if str(thread) not in self._known_nodes]

@@ -17,7 +17,7 @@ from ..spec.run_spec import ScriptedOperation
 from .interpreter import NEMESIS
 from .pacing import delayed
 from .scenario_clients import ScenarioClients
-from .script import script
+from .script import finds_the_leader, script
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -89,13 +89,14 @@ class Stage:
         self.completions: dict[int, Mapping[str, Any]] = {}
         """The completion line of each ended operation by its number, as of the last call of `milestones`."""
         self._has_sessions = is_adapter(resolved.system)
+        self._finds_the_leader = finds_the_leader(resolved.system)
         self._invoked = 0
         self._open: dict[int, int] = {}
         """By process, the number of its open operation."""
         self._lines_read = 0
         self._milestones: dict[str, int] = {}
         self._lives: dict[int, int] = {}
-        """For each client thread, how often its node had been started when the thread was last used."""
+        """For each client thread, a count of its nodes' starts and stops, as of its last use."""
 
     @property
     def is_over(self) -> bool:
@@ -126,7 +127,8 @@ class Stage:
     def _take_session(self, nodes: Sequence[str]) -> int:
         """Return an idle thread for an adapter's operation, on the node that is likeliest to serve it.
 
-        The node has to be chosen here, because an adapter's session stays with one node.
+        The node has to be chosen here, because an adapter's session stays with one node. But if the adapter's
+        client finds the leader by itself and the test names no node, the operation is left to that client.
         """
         leading = {node for leaders in self.nemesis.leading().values() for node in leaders}
         hit = {node for fault in self.nemesis.status.in_phase(*ACTIVE) for node in fault.nodes}
@@ -136,9 +138,11 @@ class Stage:
             return node in down, node in hit, node not in leading, not self.clients.free_threads(node)
 
         node = min(nodes or self.served, key=obstacles)
-        thread = self.clients.take([node])
+        is_routed = not nodes and self._finds_the_leader
+        thread = self.clients.take_untied(node) if is_routed else self.clients.take([node])
         # A connection to a process that has ended would fail once, which tells nothing of the new process.
-        lives = len(self.run.nodes[node].lives)
+        reached = self.served if is_routed else [node]
+        lives = sum(2 * len(self.run.nodes[each].lives) + (each in down) for each in reached)
         if self._lives.setdefault(thread, lives) != lives and self.run.workload.may_reconnect():
             self._lives[thread] = lives
             self.run.phases.act([self.run.phases.interpreter.reconnect_thread(thread)])

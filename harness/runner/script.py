@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec, ScriptedOperation
 
 RETRY = SECOND // 10
+LAST_TRY = SECOND // 2
+"""The time that is left for the last try of a refused operation, unless that is over half its timeout."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +94,7 @@ class _Addressing(Client):
 class _Insisting(Client):
     """Wraps an adapter's client, and retries operations that the server refuses, as built-in clients do.
 
-    It stops retrying after half of the operation's timeout, so that the last try can end in time.
+    It stops retrying shortly before the operation's timeout, so that the last try can end in time.
     """
 
     def __init__(self, client: Client) -> None:
@@ -101,13 +103,18 @@ class _Insisting(Client):
     def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:
         if isinstance(event, Invoke):
             self._invocation = event
-            self._until = (now + event.deadline) // 2
+            self._until = max((now + event.deadline) // 2, event.deadline - LAST_TRY)
         effects = self._client.step(self._invocation if isinstance(event, TimerFired) else event, now)
         is_refused = any(
             isinstance(effect, Complete) and effect.type == "fail" and not was_served("fail", effect.error)
             for effect in effects
         )
         return [SetTimer("retry", RETRY)] if is_refused and now + RETRY < self._until else effects
+
+
+def finds_the_leader(system: Any) -> bool:
+    """Return whether a system is an adapter whose client may ask another node than the one it was given."""
+    return is_adapter(system) and bool(system.finds_the_leader())
 
 
 def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
@@ -127,6 +134,8 @@ def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
         thread = int(name.removeprefix("c")) % case.concurrency
         if thread >= tied_threads:
             usual = system.client(name, nodes, preferred, settings)
+            if finds_the_leader(system):  # a test's steps without `at` use these clients
+                return _Insisting(_Addressing(usual, is_direct=False))
             return _Addressing(usual, is_direct=False) if is_adapter(system) else usual
 
         def make() -> Client:

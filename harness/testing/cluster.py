@@ -14,12 +14,15 @@ from typing import TYPE_CHECKING, Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from splitbrain.systems.contract import SECOND
+
 from ..api import check_not_loading
 from ..backends.capabilities import SIM, STEPS, can, is_adapter, is_simulated
 from ..errors import UsageError, check_limit
 from ..limits import REAL_CLIENTS
 from ..plugins import registry
 from ..runner.prepare import named_bugs, prepare
+from ..runner.script import LAST_TRY
 from ..simulation.driven_run import empty_case
 from ..spec.keywords import run_options
 from ..spec.resolve import resolve
@@ -141,7 +144,8 @@ class Cluster(Clients):
             set_up = set_up_for(resolved.system, spec.on, faults) if is_real else None
         if is_adapter(resolved.system) and operation_timeout is None:
             # A server opens its port before it serves, and a test's call has no second chance.
-            spec = replace(spec, operation_timeout=max(spec.operation_timeout, resolved.system.recovery))
+            patience = resolved.system.recovery + LAST_TRY / SECOND
+            spec = replace(spec, operation_timeout=max(spec.operation_timeout, patience))
         case = empty_case(spec, resolved, clients, recovers=recovers)
         if set_up is not None:
             check_limit(REAL_CLIENTS, case.concurrency, "give the cluster fewer `clients`")
