@@ -63,7 +63,8 @@ class Standstill(NamedTuple):
 class Stall(NamedTuple):
     """A period in which a node's position, such as its log index, stood still while a peer was ahead.
 
-    The stall counts from `start` on. `ahead` is the note in which the peer reported its higher position.
+    The stall counts from `start` on. `ahead` is the note in which the peer reported the highest position that
+    it reached before the stall's end.
     """
 
     standstill: Standstill
@@ -105,9 +106,9 @@ def check_catching_up(
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.DID_NOT_SERVE)]
     summary = f"{_describe(proven, fields)}{_faults_before(run, proven)}"
     reached = proven.standstill.reached
-    cited = [(proven.ahead, "its peer is this far")]
+    cited = [(proven.ahead, f"its peer reaches position {position_in(proven.ahead, fields):,}")]
     if reached:
-        cited.append((reached, "it gets no further"))
+        cited.append((reached, f"it stops at position {proven.standstill.position:,}"))
     evidence = {
         "notes": cited_notes(cited),
         "nodes": [proven.standstill.node],
@@ -218,7 +219,9 @@ def _as_stall(
             continue
         behind_since = max(standstill.start, ahead.time)
         if standstill.end - behind_since >= liveness_timeout:
-            return Stall(standstill, behind_since, ahead)
+            until_the_end = (note for note in (ahead, *higher) if note.time <= standstill.end)
+            furthest = max(until_the_end, key=lambda note: position_in(note, fields))
+            return Stall(standstill, behind_since, furthest)
     return None
 
 
@@ -252,8 +255,8 @@ def _faults_before(run: Run, stall: Stall) -> str:
     earlier = [fault for fault in run.faults if fault.began <= stall.start]
     own = [fault for fault in earlier if node in fault.nodes]
     last = sorted(own or earlier, key=lambda fault: fault.ended or 0)[-FAULTS_NAMED:]
-    named = [f"{fault.id} (until {seconds(fault.ended or stall.start)})" for fault in last]
-    return f" Before that, {node if own else 'other nodes'} had {listed(named)}." if named else ""
+    named = [f"{fault.fault} (until {seconds(fault.ended or stall.start)})" for fault in last]
+    return f" Before that, {listed(named)} had hit {node if own else 'other nodes'}." if named else ""
 
 
 def _describe(stall: Stall, fields: Mapping[str, str]) -> str:

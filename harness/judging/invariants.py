@@ -113,4 +113,8 @@ def _violation(system: type[System], invariant: InvariantRecord, breach: Breach,
             f"`skipped_invariants = [{skipped}]` to that class."
         )
     summary = " ".join(filter(None, sentences))
-    return Violation(KIND, summary, {"word": invariant.name, "speaker": breach.node, "time": breach.time})
+    deed = (
+        f"after {breach.after}, its disk doesn't back that it {breach.what}" if breach.after else breach.what
+    )
+    evidence = {"word": invariant.name, "speaker": breach.node, "time": breach.time, "deed": deed}
+    return Violation(KIND, summary, evidence)

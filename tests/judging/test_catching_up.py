@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.judging.catching_up import check_catching_up
+from splitbrain.judging.catching_up import check_catching_up, position_in
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.multipaxos import MultiPaxos
 from splitbrain.systems.properties import Disturbance, FaultSpan, NodeNote, Run
@@ -42,7 +42,11 @@ def test_the_violation_names_the_member_and_its_own_faults_before_the_stall():
     [result] = check_catching_up(MultiPaxos, run, (), certain=True)
     [violation] = result.violations
     assert violation.summary.startswith("n3 did not catch up")
-    assert violation.summary.endswith("Before that, n3 had kill-1 (until 3.0 s).")
+    assert violation.summary.endswith("Before that, kill (until 3.0 s) had hit n3.")
+    (peer,) = violation.evidence["notes"]
+    last = max(position_in(note, MultiPaxos.catches_up) for note in notes["n1"] if note.time <= 25 * SECOND)
+    assert f"n1 had reached {last:,} and" in violation.summary
+    assert peer["says"] == f"its peer reaches position {last:,}"
     assert (violation.evidence["nodes"], violation.evidence["from"]) == (["n3"], 5 * SECOND)
 
 

@@ -87,6 +87,7 @@ def test_a_broken_invariant_has_its_node_and_the_lost_and_late_messages_are_draw
     violation = verdict["violations"][0]
     (row,) = (row for row in tell(violation, verdict["context"], []).rows if row.is_wrong)
     assert row.node == violation["evidence"]["speaker"]
+    assert "sent `vote`" in row.text
     record = stored_record(run)
     lost, held = message_lanes(record.spec, record.outcome.mishaps, record.outcome.ended)
     assert (lost["name"], held["name"]) == ("lost", "held back")
