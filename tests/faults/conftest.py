@@ -287,7 +287,7 @@ class MemoryCluster:
 class Stage:
     """A cluster, the nemesis on it, and everything it wrote; times in seconds."""
 
-    def __init__(self, plan, size=5, faults=None):
+    def __init__(self, plan, size=5, faults=None, served=lambda: 0):
         self.cluster = MemoryCluster(size)
         self.journal = []
         self.history = []
@@ -299,6 +299,7 @@ class Stage:
             leaders=RaftSystem.leaders,
             journal=self.journal.append,
             record=lambda f, value, now: self.history.append((f, value, now)),
+            served=served,
         )
 
     def run(self, until):

@@ -44,8 +44,7 @@ def test_kills_stay_blind_where_no_disk_is_mounted():
 
 def series(stage, effect, *, served):
     entry = PlannedFault("cut", "power-cut", 0.1, when=Trigger(effect, after=1, until=9), target="triggered")
-    staged = stage(Plan(1, 12.0, faults=(entry,)), size=1)
-    staged.nemesis._served = served
+    staged = stage(Plan(1, 12.0, faults=(entry,)), size=1, served=served)
     for tenth in range(120):
         staged.run(tenth / 10).cluster.act("n1", "fsync log")
     return staged.heal()
