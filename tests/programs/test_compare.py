@@ -79,7 +79,7 @@ def test_a_digest_covers_imported_files_and_no_others(mine):
 
 
 def test_a_release_runs_a_program_once_until_that_is_edited(mine, tmp_path, monkeypatch):
-    monkeypatch.setattr(compare, "CACHE", tmp_path / "cache")
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setattr(compare, "_commit_of", str)
     release = Release("abc")
     row = CORRECT._replace(command=f"cat parts.py >>{tmp_path / 'runs'}")

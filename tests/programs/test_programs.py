@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.programs.kept import KeptResults, name_of_work_tree
 from tests.programs.table import MAX_SECONDS, read_rows, run
 
 
@@ -36,5 +37,6 @@ def test_a_program_gets_its_right_verdict(row, tmp_path, conclusive):
         lambda: run(row, Path(sys.executable).parent, tmp_path),
         lambda ended: stored_verdict(ended) if row.is_real else {},
     )
+    KeptResults(name_of_work_tree()).keep(row, result)
     assert result.verdict == row.verdict, f"$ {row.command}\n{output}"
     assert row.says in " ".join(output.split()), f"$ {row.command}\n{output}"
