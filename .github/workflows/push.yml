@@ -55,3 +55,18 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/slow ${{ matrix.part }}/${{ strategy.job-total }}
+
+  pythons:
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.14"]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - run: sudo sysctl --ignore kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - run: .ci/pythons ${{ matrix.python }}
