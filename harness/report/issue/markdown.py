@@ -1,11 +1,10 @@
 """The text of a bug report, in the Markdown of GitHub's and GitLab's trackers.
 
 The order is that of a maintainer's questions: what is wrong, in which version, why that is a bug, what
-happened, and how to see it. Whatever a server or a user wrote stays text: it can't add HTML, markup or a
-mention. A bare URL is left as it is, so that it can be copied.
+happened, and how to see it.
 
 `render_issue` makes the report from the `Material` of one failed run. Each section is a function that yields
-paragraphs. `text`, `code` and `block` do the escaping.
+paragraphs. `escaping.py` keeps what a server or a user wrote from becoming markup.
 
 The witness is the few operations or events that contradict each other. An adapter is the user's class that
 starts a server and talks to it. A trial is a few operations on a quiet cluster, with a fault at one of their
@@ -15,14 +14,12 @@ compose project, and one whose load is the user's own command.
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
 from ... import parts
-from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import TrialCall
@@ -30,8 +27,9 @@ from ...support.server_settings import COMPOSE, LOAD
 from ...verdict import KINDS
 from ..documents.searches import Shrunk
 from ..real_search import what_is_needed, which_files
-from ..text import clock, plural, printable, shorten
+from ..text import clock, plural, shorten
 from ..witness.view import WitnessEvent, WitnessView, witness_of
+from .escaping import block, code, code_in_table, text, text_in_table
 from .scenario_steps import ScenarioSteps
 from .starts import distinct_parts
 from .steps import fault_steps, trial_steps
@@ -50,7 +48,6 @@ MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12
 MAX_FAULTS_IN_TITLE = 2
 WIDTH = 110
-ZERO_WIDTH_SPACE = "\u200b"
 SYMPTOMS = {
     "LIVE": "never serves again",
     "UNREADABLE": "a key can't be read any more",
@@ -120,58 +117,6 @@ class Material:
     @property
     def is_simulated(self) -> bool:
         return is_simulated(self.record.spec.on)
-
-
-def text(sentence: str) -> str:
-    """Escape a sentence for Markdown, except for the parts between backticks."""
-    return "".join(piece if is_code else _escape_prose(piece) for piece, is_code in _split_at_code(sentence))
-
-
-def text_in_table(sentence: str) -> str:
-    """Escape a sentence for a Markdown table, where "|" would end the cell even between backticks."""
-    return "".join(
-        _escape_bars(piece) if is_code else _escape_prose(piece)
-        for piece, is_code in _split_at_code(sentence)
-    )
-
-
-def _split_at_code(sentence: str) -> Iterator[tuple[str, bool]]:
-    """Yield the pieces of a sentence on one line, each with whether it is a code span."""
-    one_line = " ".join(printable(sentence).split())
-    for number, piece in enumerate(re.split(r"(`[^`]+`)", one_line)):
-        is_code = number % 2 == 1
-        yield piece, is_code
-
-
-def _escape_prose(prose: str) -> str:
-    escaped = re.sub(r"([\\`*_<>\[\]|#~&!])", r"\\\1", prose)
-    return escaped.replace("@", "@" + ZERO_WIDTH_SPACE)  # or the tracker would notify that user
-
-
-def _escape_bars(code_span: str) -> str:
-    return code_span.replace("|", "\\|")
-
-
-def code(words: str) -> str:
-    """Return words as a code span."""
-    ticks = "`" * (max(map(len, re.findall(r"`+", words)), default=0) + 1)
-    space = " " if "`" in words else ""
-    return f"{ticks}{space}{printable(words)}{space}{ticks}"
-
-
-def code_in_table(words: str) -> str:
-    """Return text as a Markdown code span for a table cell, with each "|" escaped.
-
-    Outside a table the backslash of that escape would be shown.
-    """
-    return _escape_bars(code(words))
-
-
-def block(lines: Sequence[str]) -> str:
-    """Return lines as a Markdown code block, whose fence is longer than any run of backticks in them."""
-    body = "\n".join(printable(without_colours(line).expandtabs()) for line in lines)
-    fence = "`" * max([3, *(len(ticks) + 1 for ticks in re.findall(r"`+", body))])
-    return f"{fence}\n{body}\n{fence}"
 
 
 def render_issue(material: Material) -> str:
