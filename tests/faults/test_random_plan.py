@@ -9,13 +9,8 @@ from hypothesis import strategies as st
 
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, validate_plan
-from splitbrain.faults.random_plan import (
-    QUIET_START_SECONDS,
-    SHORT_GAP,
-    SHORT_WINDOW,
-    STAGGER_SECONDS,
-    draw_plan,
-)
+from splitbrain.faults.random_plan import draw_plan
+from splitbrain.faults.slots import QUIET_START_SECONDS, SHORT_GAP, SHORT_WINDOW, STAGGER_SECONDS
 from splitbrain.faults.targets import Cluster
 from splitbrain.judging.rules.timeline import timeline_of
 from splitbrain.plugins.registry import find

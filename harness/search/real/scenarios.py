@@ -20,7 +20,7 @@ from ...faults.crash_points import FAILING_SECONDS, as_series
 from ...faults.kinds.disk import DiskError
 from ...faults.kinds.partition import Partition
 from ...faults.plan import PlannedFault
-from ...faults.random_plan import SLACK_WINDOW
+from ...faults.slots import SLACK_WINDOW
 from ...servers.faults.membership import ServerMembership
 from ..generate.distributions import draws
 from .cases import DENSE, Episode, RealCase
