@@ -110,3 +110,10 @@ def test_each_of_these_cases_can_be_run(etcd, cases):
     for case in cases:
         spec = prepare(replace(case.options(etcd), faults=())).spec
         assert prepare_again(structs.replace(spec, plan=case.plan(etcd))).spec.faults
+
+
+def test_the_first_case_wakes_a_paused_leader_that_is_still_cut_off(cases):
+    cut, pause = next(each.faults for each in cases[0].episodes if each.names == ["partition", "pause"])
+    assert (cut.parameters, pause.target) == ({"shape": "leader-alone"}, "cut-off")
+    assert cut.instant < pause.instant < cut.instant + 0.1
+    assert pause.planned_end < cut.planned_end - 1
