@@ -47,6 +47,10 @@ INTRODUCTION = (
         answered with `{"value": null}`."""
     ),
 )
+FOR_MAELSTROM = (
+    "It is for programs that speak [Maelstrom's protocol](../../maelstrom.md). The usual clients of a `Node` "
+    "don't send that protocol, so give a node one of the other workloads."
+)
 OF_COMPOSE_PROJECTS = "splitbrain.servers.compose."
 SECONDS = 5
 RATE = 30
@@ -184,7 +188,7 @@ def _on_properties(name: str) -> str:
 def section(name: str, workload: Any) -> list[str]:
     """Return the parts of a workload's section that show its requests and replies."""
     if can(workload, MAELSTROM):
-        return ["Its requests and replies are those of [Maelstrom's protocol](../../maelstrom.md)."]
+        return [FOR_MAELSTROM]
     if not has_examples(workload):
         return ["It runs the commands of a [compose project](../../applications.md), and sends no requests."]
     rows = [row for example in examples(name) for row in _rows(name, workload, example)]
