@@ -145,3 +145,18 @@ def test_a_bar_between_backticks_does_not_split_a_cell():
 def test_a_mention_notifies_nobody_and_a_url_stays_whole():
     assert text("ask @someone") == "ask @\u200bsomeone"
     assert text("see https://example.com/a") == "see https://example.com/a"
+
+
+@pytest.mark.slow
+def test_the_issue_of_a_shrunk_run_is_about_the_violation_that_was_shrunk(tmp_path):
+    options = ["--on", "sim", "--bug", "forget-vote", "--seed", "1", "--store", str(tmp_path)]
+    assert main(["run", "raft", *options]) == 1
+    run = next(tmp_path.glob("raft/2*"))
+    last = json.loads((run / "verdict.json").read_text())["violations"][-1]["kind"]
+    shrunk = shutil.copytree(run, tmp_path / f"shrunk-{last}")
+
+    def title(name, *words):
+        assert main(["report", *words, "--issue", str(tmp_path / name)]) == 0
+        return (tmp_path / name / ISSUE).read_text().splitlines()[0]
+
+    assert title("a", str(shrunk)) == title("b", str(shrunk), "--kind", last) != title("c", str(run))

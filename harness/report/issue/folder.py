@@ -77,7 +77,8 @@ exec {command}
 def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) -> Path:
     """Write the report on a run's violation, and return the path of its text. A shrunk run is preferred.
 
-    `kind` chooses among several violations.
+    `kind` chooses among several violations. By default it is the one for which the run was shrunk, or else
+    the first.
 
     Raises:
         UsageError: the run has no violation, or the folder can't be written or holds other files.
@@ -92,7 +93,8 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
         raise UsageError(
             f"{directory.path} has no violation of the kind {kind!r}; it has {', '.join(kinds)}."
         )
-    kind = kind or verdict.violations[0].kind
+    shrunk_for = directory.path.resolve().name.removesuffix(RUN_SUFFIX).removeprefix("shrunk-")
+    kind = kind or (shrunk_for if shrunk_for in kinds else verdict.violations[0].kind)
     run = directory
     for example in map(RunDirectory, shrunk_runs(directory.path)):
         smaller = typed(StoredVerdict, kept_verdict(example))
