@@ -7,6 +7,7 @@ is a clause that names what was off, and the line or the option that turns it on
 
 from __future__ import annotations
 
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
@@ -20,12 +21,14 @@ from ..faults.base import tolerates_line
 from ..faults.kinds.process import Kill, PowerCut
 from ..plugins.source_files import is_ours
 from .inherited_invariants import checking_of, invariants_of
+from .log_growth import has_kept_too_long_a_log
 
 if TYPE_CHECKING:
     from splitbrain.systems.system import System
 
     from .finished_run import FinishedRun
 
+KEPT_LOG = "the length of its log, which grew beyond the inherited limit (set `bounded_log = True`)"
 THREAD_SWITCHES = "races between threads, since none was interrupted (`splitbrain explore` does that)"
 
 
@@ -37,6 +40,7 @@ def checks_off(run: FinishedRun) -> list[str]:
     clauses = [
         _inherited_rules(system) if is_simulated(run.spec.on) else _rules_on_processes(system),
         _skipped_rules(system),
+        KEPT_LOG if has_kept_too_long_a_log(system, chain(*run.notes.values())) else "",
         _crashes(run),
         THREAD_SWITCHES if run.outcome.had_threads and not _preemption(run) else "",
     ]

@@ -19,6 +19,8 @@ from ..verdict import Cause
 from .inherited import inherited_from
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from splitbrain.systems.properties import NodeNote, Run
     from splitbrain.systems.system import System
 
@@ -40,7 +42,7 @@ def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
         )
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.SET_UP)]
     named = list(run.known(NOTE))
-    notes = [note for note in named if all(type(note.fields.get(name)) is int for name in FIELDS)]
+    notes = list(filter(_tells_a_length, named))
     # A class that only inherits the claim may have had a note of this name before there was such a claim.
     if named and not notes and "bounded_log" in vars(system):
         reason = (
@@ -48,13 +50,13 @@ def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
             f"`threshold`. Add them to the note of {named[0].node}, or give it another name."
         )
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.SET_UP)]
+    is_off = has_kept_too_long_a_log(system, notes)
     if inherited_from(system, "bounded_log"):
         notes = [note for note in notes if not note.fields.get("kept")]
-    if not notes:
-        return []
-    too_long = [note for note in notes if _excess(note) > 0 and not _is_small_beside_its_state(note)]
+    too_long = list(filter(_is_too_long, notes))
     if not too_long:
-        return [CheckResult(CHECK, True, "notes", "No log was seen to outgrow its limit.")]
+        passed = CheckResult(CHECK, True, "notes", "No log was seen to outgrow its limit.")
+        return [passed] if notes and not is_off else []
     worst = max(too_long, key=_excess)
     length, threshold = worst.fields["length"], worst.fields["threshold"]
     summary = (
@@ -65,6 +67,22 @@ def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
         summary += " It had {:,} bytes, beside a state of {:,}.".format(*sizes)
     evidence = {"notes": cited_notes([(worst, "its log is this long")]), "time": worst.time}
     return [CheckResult(CHECK, False, "notes", summary, [Violation(KIND, summary, evidence)])]
+
+
+def has_kept_too_long_a_log(system: type[System], notes: Iterable[NodeNote]) -> bool:
+    """Return whether a log outgrew its limit, but is excused since the system only inherits the claim."""
+    if not (system.bounded_log and inherited_from(system, "bounded_log")):
+        return False
+    kept = (note for note in notes if note.kind == NOTE and note.fields.get("kept"))
+    return any(_tells_a_length(note) and _is_too_long(note) for note in kept)
+
+
+def _tells_a_length(note: NodeNote) -> bool:
+    return all(type(note.fields.get(name)) is int for name in FIELDS)
+
+
+def _is_too_long(note: NodeNote) -> bool:
+    return _excess(note) > 0 and not _is_small_beside_its_state(note)
 
 
 def _excess(note: NodeNote) -> int:

@@ -11,6 +11,7 @@ taken for standbys if, besides, there is a sign that the system has some:
 
 A scenario may have neither sign. Then one serving node is enough, since a test of a failover between two
 nodes has to pass. But faults that have broken all other nodes look the same, so the scenario gets a warning.
+It gets one too if it has only the second sign while several nodes serve, which is unusual for standbys.
 """
 
 from __future__ import annotations
@@ -37,10 +38,14 @@ def are_standbys(facts: Facts, outage: FailingNodes, since: int, calm: Facts | N
     return len(serving) == 1 or _refuses_unhurt(facts, outage)
 
 
-def shows_standbys(facts: Facts, outage: FailingNodes) -> bool:
-    """Return whether a scenario has any sign that the system has standbys."""
+def doubtful_standbys(facts: Facts, outage: FailingNodes, since: int) -> set[str]:
+    """Return the nodes that a scenario takes for standbys without a clear sign that the system has any."""
     has_refused_early = any(standbys_of(facts, kind) for kind in facts.tracks)
-    return has_refused_early or _refuses_unhurt(facts, outage) or bool(facts.system.leaders)
+    if not are_standbys(facts, outage, since) or has_refused_early or facts.system.leaders:
+        return set()
+    if len(_serving(facts, outage, since)) > 1:
+        return set(outage.by_node)
+    return set() if _refuses_unhurt(facts, outage) else outage.by_node.keys() & nodes_hit(facts)
 
 
 def nodes_hit(facts: Facts) -> set[str]:
