@@ -16,7 +16,7 @@ from .node import REFUSED, UNKNOWN, Message, Node, perform
 
 NO_BALLOT = [0, ""]
 UNWRITTEN: Message = {"ballot": NO_BALLOT, "state": {"value": None, "last": {}}}
-PATIENCE = 0.75
+PATIENCE = 0.8  # The share of the client's timeout for which a proposer keeps trying.
 
 
 class Paxos(Node):
@@ -54,7 +54,7 @@ class Paxos(Node):
         return replies if len(replies) == 2 and not rivals else []
 
     async def on_operation(self, operation: Message) -> Message:
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + PATIENCE * operation["timeout"]
         async with self.turns[operation["key"]]:
             return await self.propose(operation, deadline)
 

@@ -1,6 +1,6 @@
 """A primary and two backups, with epochs and a lease.
 
-The primary performs each operation on its own copy, and answers once a backup has all changes up to then.
+The primary performs each operation on its own copy, and answers once a backup has the key's last change.
 Each reply of a backup renews the primary's lease, during which that backup joins no other primary. A node
 that hears of no primary takes over with the newer of its own copy and that of a node which joins it.
 
@@ -32,6 +32,7 @@ class PrimaryBackup(Node):
         self.highest_seen = self.epoch
         self.primary = False
         self.changes: list[tuple[str, int | None]] = []
+        self.last_change: dict[str, int] = {}
         self.backed_up = -1
         self.lease_ends = 0.0
         self.ticks = 0
@@ -99,6 +100,7 @@ class PrimaryBackup(Node):
             values = reply["values"] if reply.get("position", []) > self.position else self.values
             self.save({"epoch": epoch, "position": [epoch, 0], "values": values})
             self.primary, self.changes, self.backed_up, self.lease_ends = True, [], -1, 0.0
+            self.last_change = {}
             for backup in self.peers:
                 self.spawn(self.replicate(backup, epoch))
 
@@ -149,10 +151,11 @@ class PrimaryBackup(Node):
         value, result = perform(operation, self.values.get(key))
         if value != self.values.get(key):
             self.changes.append((key, value))
+            self.last_change[key] = len(self.changes)
             self.save({"epoch": epoch, "position": [epoch, len(self.changes)], "changes": [(key, value)]})
         if self.bug == "early-ack" or self.alone():
             return {"result": result}
-        count = len(self.changes)
+        count = self.last_change.get(key, 0)
         await self.wait(lambda: self.backed_up >= count or not self.leads(epoch), 0.8)
         return {"result": result} if self.leads(epoch) and self.backed_up >= count else UNKNOWN
 

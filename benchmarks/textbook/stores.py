@@ -28,7 +28,8 @@ class Client:
 
     def perform(self, f: str, key: object, **fields: Any) -> Any:
         self.serial += 1
-        reply = self.ask(kind="operation", f=f, key=str(key), client=self.name, serial=self.serial, **fields)
+        sender = {"client": self.name, "serial": self.serial, "timeout": self.socket.gettimeout()}
+        reply = self.ask(kind="operation", f=f, key=str(key), **sender, **fields)
         if "result" in reply:
             return reply["result"]
         if reply["error"] == "refused":
@@ -76,6 +77,8 @@ class CasStore(Store):
 
 class LeaderStore(CasStore):
     """A store whose nodes say whether they lead."""
+
+    one_leader_per_term = True
 
     def leads(self, db: Client) -> Any:
         return db.ask(kind="status")["term"]
