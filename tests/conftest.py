@@ -245,7 +245,8 @@ def _required(report):
     if not os.environ.get("SPLITBRAIN_REQUIRE") or not report.skipped or hasattr(report, "wasxfail"):
         return report
     reason = _reason_to_skip(report)
-    if CORPUS not in reason:
+    # What only a newer Python has is no missing component. `.ci/pythons` runs those tests.
+    if CORPUS not in reason and "new in Python" not in reason:
         report.outcome = "failed"
         report.longrepr = f"SPLITBRAIN_REQUIRE is set, so this must run: {reason}"
     return report

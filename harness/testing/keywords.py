@@ -50,3 +50,5 @@ class ReplayKeywords(TypedDict, total=False):
     client: type[Client] | None
     bugs: Several[str] | None
     seconds: float | str | None
+    on: str | None
+    allow: Several[str]
