@@ -43,7 +43,8 @@ class Paxos(Node):
         if request["ballot"] < self.promised.get(key, NO_BALLOT):
             return {"outbid": self.promised[key]}
         self.journal.append(request)
-        self.promised[key], self.accepted[key] = request["ballot"], request
+        self.promised[key] = request["ballot"]
+        self.accepted[key] = request
         return {}
 
     async def phase(self, request: Message, deadline: float) -> list[Message]:
@@ -59,8 +60,10 @@ class Paxos(Node):
             return await self.propose(operation, deadline)
 
     async def propose(self, operation: Message, deadline: float) -> Message:
-        key, name = operation["key"], [operation["client"], operation["serial"]]
-        failure, backoff = REFUSED, 0.01
+        key = operation["key"]
+        name = [operation["client"], operation["serial"]]
+        failure = REFUSED
+        backoff = 0.01
         while time.monotonic() < deadline:
             counter = max(self.highest_seen[key], self.promised.get(key, NO_BALLOT)[0]) + 1
             request = {"key": key, "ballot": [counter, os.urandom(8).hex()]}

@@ -99,7 +99,10 @@ class PrimaryBackup(Node):
         if ("values" in reply or self.alone()) and self.may_join(epoch):
             values = reply["values"] if reply.get("position", []) > self.position else self.values
             self.save({"epoch": epoch, "position": [epoch, 0], "values": values})
-            self.primary, self.changes, self.backed_up, self.lease_ends = True, [], -1, 0.0
+            self.primary = True
+            self.changes = []
+            self.backed_up = -1
+            self.lease_ends = 0.0
             self.last_change = {}
             for backup in self.peers:
                 self.spawn(self.replicate(backup, epoch))
@@ -121,7 +124,8 @@ class PrimaryBackup(Node):
 
         while self.leads(epoch):
             news = {"values": dict(self.values)} if has < 0 else {"changes": self.changes[has:]}
-            sent_at, count = self.lease_clock(), len(self.changes)
+            sent_at = self.lease_clock()
+            count = len(self.changes)
             reply = await self.ask(peer, {"kind": "copy", "epoch": epoch, "position": [epoch, count]} | news)
             if reply is None:
                 await asyncio.sleep(TICK)
@@ -147,7 +151,8 @@ class PrimaryBackup(Node):
     async def on_operation(self, operation: Message) -> Message:
         if not self.has_lease():
             return REFUSED
-        epoch, key = self.epoch, operation["key"]
+        epoch = self.epoch
+        key = operation["key"]
         value, result = perform(operation, self.values.get(key))
         if value != self.values.get(key):
             self.changes.append((key, value))

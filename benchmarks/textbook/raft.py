@@ -61,7 +61,9 @@ class Raft(Node):
         self.election_at = time.monotonic() + random.uniform(*ELECTION_TIMEOUTS)
 
     def save_vote(self, term: int, vote: str | None) -> None:
-        self.term, self.vote, self.leader = term, vote, None
+        self.term = term
+        self.vote = vote
+        self.leader = None
         self.journal.append({"term": term, "vote": vote})
         print(f"{time.time():.3f} term {term}, vote {vote}", flush=True)
         self.notify()
@@ -112,7 +114,8 @@ class Raft(Node):
 
     async def replicate(self, peer: str, term: int) -> None:
         """Keep one follower up to date for as long as this node leads in the term."""
-        after, sent_round = self.last - 1, -1
+        after = self.last - 1
+        sent_round = -1
 
         def has_news() -> bool:
             return after < self.last or sent_round < self.round
@@ -139,7 +142,8 @@ class Raft(Node):
             snapshot = self.snapshot
             if self.bug == "snapshot-gap":
                 snapshot = snapshot | {"index": self.commit, "term": self.entry(self.commit)["term"]}
-            request["snapshot"], after = snapshot, snapshot["index"]
+            request["snapshot"] = snapshot
+            after = snapshot["index"]
         entries = self.log[after - self.snapshot["index"] :]
         return request | {"after": after, "after_term": self.entry(after)["term"], "entries": entries}
 
@@ -157,7 +161,8 @@ class Raft(Node):
             if "snapshot" not in request:
                 return mismatch
             self.save_snapshot(request["snapshot"], [])
-            self.state, self.commit = copy.deepcopy(self.snapshot["state"]), after
+            self.state = copy.deepcopy(self.snapshot["state"])
+            self.commit = after
         for offset, entry in enumerate(entries):
             index = after + offset + 1
             if index > self.last or self.entry(index)["term"] != entry["term"]:
@@ -184,7 +189,8 @@ class Raft(Node):
         self.notify()
 
     def save_snapshot(self, snapshot: Message, log: list[Message]) -> None:
-        self.snapshot, self.log = snapshot, log
+        self.snapshot = snapshot
+        self.log = log
         vote = {"term": self.term, "vote": self.vote}
         self.journal.replace([vote, {"snapshot": snapshot}, {"after": snapshot["index"], "entries": log}])
 
@@ -208,7 +214,8 @@ class Raft(Node):
 
     async def on_read_index(self, _: Message) -> Message:
         """Return the commit index, once a follower has confirmed that this node still leads."""
-        term, index = self.term, self.commit
+        term = self.term
+        index = self.commit
         if not self.leads(term) or self.entry(index)["term"] != term:
             return REFUSED
         if self.bug != "stale-read":
@@ -233,7 +240,9 @@ class Raft(Node):
         return failure
 
     async def on_propose(self, request: Message) -> Message:
-        term, index, operation = self.term, self.last + 1, request["operation"]
+        term = self.term
+        index = self.last + 1
+        operation = request["operation"]
         if not self.leads(term):
             return REFUSED
         self.store(self.last, [{"term": term, "operation": operation}])

@@ -87,74 +87,86 @@ class LeaderStore(CasStore):
 class RaftStaleRead(LeaderStore):
     """Raft. With the bug, a leader serves reads without confirming that it still leads."""
 
-    design, defect = "raft", "stale-read"
+    design = "raft"
+    defect = "stale-read"
 
 
 class RaftForgottenVote(LeaderStore):
     """Raft. With the bug, a restarted node remembers its term, but not its vote."""
 
-    design, defect = "raft", "forgotten-vote"
+    design = "raft"
+    defect = "forgotten-vote"
 
 
 class RaftUnsyncedLog(LeaderStore):
     """Raft. With the bug, entries are acknowledged without a sync."""
 
-    design, defect = "raft", "unsynced-log"
+    design = "raft"
+    defect = "unsynced-log"
 
 
 class RaftSnapshotGap(LeaderStore):
     """Raft. With the bug, a snapshot is sent with a later index than its own."""
 
-    design, defect = "raft", "snapshot-gap"
+    design = "raft"
+    defect = "snapshot-gap"
 
 
 class RaftDoubleRetry(LeaderStore):
     """Raft. With the bug, a write that was forwarded twice is applied twice."""
 
-    design, defect = "raft", "double-retry"
+    design = "raft"
+    defect = "double-retry"
 
 
 class BackupEarlyAck(LeaderStore):
     """A primary and backups. With the bug, the primary answers before a backup has the write."""
 
-    design, defect = "primary_backup", "early-ack"
+    design = "primary_backup"
+    defect = "early-ack"
 
 
 class BackupPausedLease(LeaderStore):
     """A primary and backups. With the bug, the lease is counted in ticks, which stop during a pause."""
 
-    design, defect = "primary_backup", "paused-lease"
+    design = "primary_backup"
+    defect = "paused-lease"
 
 
 class BackupTwoPrimaries(LeaderStore):
     """A primary and backups. With the bug, a node that reaches no other goes on alone."""
 
-    design, defect = "primary_backup", "two-primaries"
+    design = "primary_backup"
+    defect = "two-primaries"
 
 
 class QuorumNoWriteBack(Store):
     """Quorum registers. With the bug, a read doesn't store what it found at a majority."""
 
-    design, defect = "quorum", "no-write-back"
+    design = "quorum"
+    defect = "no-write-back"
     workloads = ("read-write",)
 
 
 class PaxosForgottenPromise(CasStore):
     """Paxos for each key. With the bug, promises are kept in memory only."""
 
-    design, defect = "paxos", "forgotten-promise"
+    design = "paxos"
+    defect = "forgotten-promise"
 
 
 class PaxosFalseFailure(CasStore):
     """Paxos for each key. With the bug, a proposal that ran out of time is said to have had no effect."""
 
-    design, defect = "paxos", "false-failure"
+    design = "paxos"
+    defect = "false-failure"
 
 
 class ChainDirtyRead(CasStore):
     """A fixed chain. With the bug, a node returns a value that has not reached the tail."""
 
-    design, defect = "chain", "dirty-read"
+    design = "chain"
+    defect = "dirty-read"
 
     @staticmethod
     def serves(up: Any) -> Any:
