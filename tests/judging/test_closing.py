@@ -6,7 +6,7 @@ from splitbrain.systems import Node
 from splitbrain.systems.contract import Client, Complete, Invoke, Received, Send
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Role
-from splitbrain.testing import Cluster, Inconclusive
+from splitbrain.testing import Cluster, IdleStep, Inconclusive
 
 pytestmark = [pytest.mark.filterwarnings("error::splitbrain.testing.IdleStep"), pytest.mark.costly]
 
@@ -45,9 +45,14 @@ def restart_the_last(refusing):
     return cluster
 
 
-@pytest.mark.parametrize("refusing", ["n2 n3 n4", "n3 n4", "n3"])
-def test_nodes_stand_by_if_one_serves_or_if_no_fault_explains_their_refusals(refusing):
-    restart_the_last(refusing).check()
+def test_nodes_stand_by_if_one_serves():
+    restart_the_last("n2 n3 n4").check()
+
+
+@pytest.mark.parametrize("refusing", ["n3 n4", "n3"])
+def test_beside_several_that_serve_they_stand_by_with_a_warning_if_no_fault_explains_it(refusing):
+    with pytest.warns(IdleStep, match="taken for standbys: n3"):
+        restart_the_last(refusing).check()
 
 
 def test_a_restarted_node_that_refuses_while_all_others_serve_fails():

@@ -1,5 +1,7 @@
 """The project's nightly campaign is a user's: a plan, and the job that `splitbrain ci` writes for it."""
 
+import re
+import sys
 import tomllib
 from pathlib import Path
 
@@ -32,4 +34,7 @@ def test_the_job_is_as_ci_writes_it(monkeypatch, capsys):
     monkeypatch.chdir(ROOT)
     assert main([*COMMAND, "--output", "-"]) == 0
     remedy = f"run: splitbrain {' '.join(COMMAND)} --output - > {JOB}"
-    assert capsys.readouterr() == ((ROOT / JOB).read_text(), ""), remedy
+    # The command writes the version of the Python that runs it.
+    version = f'python-version: "3.{sys.version_info.minor}"'
+    job = re.sub(r'python-version: "[\d.]+"', version, (ROOT / JOB).read_text())
+    assert capsys.readouterr() == (job, ""), remedy

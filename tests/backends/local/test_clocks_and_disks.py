@@ -132,6 +132,7 @@ def test_a_disk_rots_or_is_replaced_while_its_node_is_down(deployed):
 @pytest.mark.costly
 def test_a_host_that_can_not_do_what_faults_will_ask_refuses_before_any_node_starts(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))  # a library that was compiled earlier would do
     members = [Member("n1", "server", "", {})]
     cluster = ProcessCluster(
         Local(["n1"]), stepped(RELAY, members), directory=tmp_path / "nodes", seed=7, needs=["clocks"]

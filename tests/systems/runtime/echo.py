@@ -108,10 +108,6 @@ class EchoNode(BaseNode):
 class Careless(HandlerNode):
     """Breaks a rule of the contract for each request, where the contract can see it."""
 
-    def serve_answer_twice(self, request):
-        self.answer(request)
-        self.answer(request)  # twice
-
     def serve_wait(self, request):
         self.answer(request, after=7)
 

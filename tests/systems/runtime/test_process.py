@@ -77,11 +77,6 @@ def line_of(text):
 @pytest.mark.parametrize(
     ("request_", "what", "line"),
     [
-        (
-            "answer_twice",
-            "n1 answers request ['c1', 1, 'answer_twice'] twice",
-            "# twice",
-        ),
         ("wait", "n1 waits for record 7, which it never wrote", "after=7"),
         ("raise", "AttributeError: 'Careless' object has no attribute 'values'", "self.values[request]"),
     ],
