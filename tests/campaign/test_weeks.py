@@ -72,7 +72,7 @@ def make_nights_short(patch):
     patch.setattr(simulated, "repeats", partial(simulated.repeats, hash_seeds=()))
     patch.setattr(cases, "PILOTS", 1)
     patch.setattr(cases, "USUAL_SECONDS", (1.0, 2.0))
-    patch.setattr(known_bugs, "TRIALS", 2)
+    patch.setattr(known_bugs, "RUNS_FOR_A_FAULT", 2)
     for name in ("EARLY_STOP_RUNS", "EARLY_STOP_SEEDS", "MIN_PASSING_RUNS", "MIN_PASSING_SEEDS"):
         patch.setattr(regression, name, 1)
     patch.setattr(regression, "MAX_RUNS", 4)

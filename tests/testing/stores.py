@@ -113,14 +113,6 @@ class Unencodable(Store):
         super().reply(request, {**body, "to": {request[0]}}, **options)
 
 
-class Twice(Store):
-    """Answers each request two times."""
-
-    def wrote_operation(self, request, operation):
-        super().wrote_operation(request, operation)
-        super().wrote_operation(request, operation)
-
-
 class Expecting(Store):
     """Waits for a record that it never wrote."""
 

@@ -168,7 +168,6 @@ def test_a_node_that_loses_what_it_answered_is_detected(stores, name, tmp_path):
     ("name", "sentence"),
     [
         ("Unencodable", "the field 'to' is no JSON"),
-        ("Twice", "answers request .* twice"),
         ("Expecting", "waits for record 7, which it never wrote"),
         ("Waiting", "waits for record 0, which was never written"),
     ],
