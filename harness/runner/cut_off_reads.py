@@ -11,6 +11,10 @@ notices the partition. So successive faults hold the writers back in three ways:
 whatever it does, and not at all. Under a partition they wait for a few seconds at most, and under a pause
 until its end. A node's only client reads while the writers would be held back, and writes afterwards.
 
+Behind a bridge or a ring, nobody knows which side will go on. There each node that has lost a link gets a
+reader, and no writer is held back. With transactions, the reader reads the whole group that was last written,
+and the writers send their usual transactions.
+
 No operation is added, so the rate stays as it is.
 """
 
@@ -22,25 +26,29 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
-from ..faults.kinds.partition import Partition
+from ..backends.base import CLIENTS, SetLinks
+from ..faults.kinds.partition import Partition, outside
 from ..faults.kinds.process import Pause
 from ..faults.occurrence import Phase
 from ..generators import Answer, Context, Event, Generator, Invocation, Liftable, lift
 from ..generators.base import Pending
 from ..generators.timing import Paced
+from ..judging.gather import only_reads
 from ..judging.rules.attempts import FOREVER, READS
 from ..plugins.source_files import is_ours
 from ..workloads.lone_writes import FIRST_KEY
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
+    from ..faults.occurrence import Occurrence
     from ..faults.status import PlanStatus
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
 
 KEYED = ("register", "read-write", "kv", "lin-kv")
+TRANSACTIONAL = ("bank", "list-append", "rw-register", "long-fork")
 ISOLATING = (Partition, Pause)
 LONGEST_HOLD = 3 * SECOND
 """For how long the writers of a node that is cut off are held back at most. Most elections take less."""
@@ -79,13 +87,20 @@ class CutOffReads(Generator):
     """
 
     def __init__(
-        self, inner: Liftable, nodes: Sequence[str], workload: Workload, status: Callable[[], PlanStatus]
+        self,
+        inner: Liftable,
+        nodes: Sequence[str],
+        workload: Workload,
+        options: Mapping[str, Any],
+        status: Callable[[], PlanStatus],
     ) -> None:
         self._inner = lift(inner)
         self._nodes = nodes
         self._workload = workload
+        self._options = options
         self._status = status
-        self._cuts: dict[str, _Cut] = {}
+        self._cuts: dict[str, _Cut | None] = {}
+        """For each fault so far, how it divides the clients, or None if it doesn't."""
         self._so_far: Counter[bool] = Counter()
         """How many pauses (True) and partitions (False) have isolated a node."""
         self._last_written: Any = None
@@ -106,14 +121,16 @@ class CutOffReads(Generator):
             held = _union(cut.writers for cut in cuts if context.time < cut.held_until) & ~readers
             is_their_turn = (cuts and self._is_read_due) or (readers | held) >> context.free_thread() & 1
             if is_their_turn and context.free & readers:
-                return self._offer(context.only(readers), self._workload.read_back(self._last_written, {}))
+                read = self._workload.read_back(self._last_written, self._options)
+                return self._offer(context.only(readers), read)
             context = context._replace(free=context.free & ~(readers | held))
             if not context.free:
                 return Pending(context.time + HANGS_AFTER // 4), self
-            if any(cut.writers >> context.free_thread() & 1 and cut.written % 2 == 0 for cut in cuts):
+            is_due = any(cut.writers >> context.free_thread() & 1 and cut.written % 2 == 0 for cut in cuts)
+            if is_due and self._workload.name in KEYED:
                 number = FIRST_KEY + self._number
                 key = number if isinstance(self._last_written, int) else f"k{number}"
-                return self._offer(context, self._workload.write_back(key, {}, self._number))
+                return self._offer(context, self._workload.write_back(key, self._options, self._number))
         answer, self._inner = self._inner.op(context)
         return answer, self
 
@@ -135,7 +152,7 @@ class CutOffReads(Generator):
                 self._is_read_due &= not (cut.readers | cut.only_clients) >> thread & 1
         elif event.type != "ok":
             self._release(cuts, [thread] if thread in self._open else [])
-        elif not its_cuts and event.invocation.f not in READS and event.fields.get("applied") is not False:
+        elif not its_cuts and _writes(event.invocation) and event.fields.get("applied") is not False:
             self._last_written = event.invocation.key
             self._is_read_due = True
         if thread not in self._open:
@@ -171,15 +188,24 @@ class CutOffReads(Generator):
     def _cuts_on(self, context: Context) -> list[_Cut]:
         found = []
         for fault in self._status().in_phase(Phase.BEGINNING, Phase.ON):
-            places = [place for place, node in enumerate(self._nodes) if node in fault.nodes]
-            # A bridge or a ring has no smaller side, and names every node.
-            if isinstance(fault.fault, ISOLATING) and 0 < len(places) < len(self._nodes):
-                if fault.entry.id not in self._cuts:
-                    is_pause = isinstance(fault.fault, Pause)
-                    self._cuts[fault.entry.id] = self._new_cut(context, places, is_pause=is_pause)
-                    self._is_read_due = True
-                found.append(self._cuts[fault.entry.id])
+            if not (isinstance(fault.fault, ISOLATING) and fault.nodes):
+                continue
+            if fault.entry.id not in self._cuts:
+                self._cuts[fault.entry.id] = self._divide_clients(context, fault)
+                self._is_read_due = True
+            if cut := self._cuts[fault.entry.id]:
+                found.append(cut)
         return found
+
+    def _divide_clients(self, context: Context, fault: Occurrence) -> _Cut | None:
+        nodes, is_a_side = _cut_off_by(fault)
+        places = [place for place, node in enumerate(self._nodes) if node in nodes]
+        if not is_a_side:
+            readers = _mask(thread for place in places for thread in self._clients_of(context, place)[1:2])
+            return _Cut(readers, writers=0, only_clients=0, held_until=0, needs_answers=False)
+        if not 0 < len(places) < len(self._nodes):
+            return None
+        return self._new_cut(context, places, is_pause=isinstance(fault.fault, Pause))
 
     def _new_cut(self, context: Context, places: Sequence[int], *, is_pause: bool) -> _Cut:
         """Divide the clients of the nodes at some places into readers and writers."""
@@ -195,6 +221,25 @@ class CutOffReads(Generator):
                 readers, everyone & ~readers, only_clients, FOREVER if hold else 0, needs_answers=False
             )
         return _Cut(readers, everyone & ~readers, only_clients, context.time + hold, needs_answers)
+
+
+def _cut_off_by(fault: Occurrence) -> tuple[Collection[str], bool]:
+    """Return the nodes that a pause or a partition may make stale, and whether they are a side of their own.
+
+    A link that is cut in one direction counts as cut, since neither node gets an answer from the other.
+    """
+    actions = fault.injection.begin if fault.injection else ()
+    links = {link for action in actions if isinstance(action, SetLinks) for link in action.links}
+    cut = {link for link in links if CLIENTS not in link}
+    ends = {node for link in cut for node in link}
+    if not ends or not ends.issubset(fault.nodes):
+        return fault.nodes, True
+    smaller_side = outside(cut | {(target, source) for source, target in cut}, fault.nodes)
+    return (smaller_side, True) if len(smaller_side) < len(fault.nodes) else (ends, False)
+
+
+def _writes(invocation: Invocation) -> bool:
+    return invocation.f not in READS and not only_reads(invocation.f, invocation.value)
 
 
 def _mask(threads: Iterable[int]) -> int:
@@ -217,13 +262,14 @@ def with_cut_off_reads(
 ) -> Liftable:
     """Wrap a real run's generator, so that nodes which are cut off are asked for what was just written.
 
-    The generator is returned unchanged unless it is that of one of the built-in workloads in `KEYED`.
+    The generator is returned unchanged unless its workload is built in, and `KEYED` or `TRANSACTIONAL`.
     """
-    is_keyed = workload.name in KEYED and is_ours(type(workload))
+    is_known = workload.name in (*KEYED, *TRANSACTIONAL) and is_ours(type(workload))
     may_isolate = any(isinstance(fault, ISOLATING) for fault in resolved.faults.values())
-    if not (is_keyed and may_isolate and spec.mix and spec.mix.has_cut_off_reads):
+    if not (is_known and may_isolate and spec.mix and spec.mix.has_cut_off_reads):
         return operations
     nodes = resolved.served(spec)
+    options = workload.settle(spec.workload_options)
     if isinstance(operations, Paced):
-        return operations.around(CutOffReads(operations.inner, nodes, workload, status))
-    return CutOffReads(operations, nodes, workload, status)
+        return operations.around(CutOffReads(operations.inner, nodes, workload, options, status))
+    return CutOffReads(operations, nodes, workload, options, status)
