@@ -264,13 +264,6 @@ def test_arguments_that_do_not_fit_are_refused_in_a_sentence(stores, tested, opt
 @pytest.mark.timeout(600)
 def test_a_seeded_bug_of_a_system_of_ours_is_found_by_name(tmp_path):
     with pytest.raises(ViolationFound, match="LIN"):
-        simulate(
-            "kv",
-            bugs=["ack-before-sync"],
-            seeds=100,
-            check_determinism=False,
-            shrink_seconds=0,
-            directory=tmp_path,
-        )
+        simulate("kv", bugs=["ack-before-sync"], seeds=100, check_determinism=False, directory=tmp_path)
     (kept,) = tmp_path.glob("*.json")
     assert replay(kept, bugs=()).same is False
