@@ -19,7 +19,8 @@ from .judging.judge import judge
 from .plugins.source_files import LOADING
 from .replay.simulated_run import execute_simulated
 from .runner.prepare import Prepared, prepare, prepare_again
-from .runner.run import execute, passing_interrupts_on
+from .runner.run import execute
+from .runner.signals import passing_interrupts_on
 from .spec.keywords import run_options
 from .spec.members import as_typed
 from .spec.options import RunKeywords as RunKeywords  # noqa: PLC0414, TC001  it was released here

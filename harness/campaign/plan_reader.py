@@ -18,7 +18,8 @@ from ..errors import UsageError, meant
 from ..limits import TESTS
 from ..plugins import registry
 from ..plugins.source_files import is_path
-from ..runner.prepare import find_properties, named_bugs
+from ..runner.plan_choice import named_bugs
+from ..runner.prepare import find_properties
 from ..servers.endpoints import refuse_secrets
 from ..spec.members import as_typed
 from ..spec.options import flag_of, with_settings

@@ -12,12 +12,13 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from ..errors import UsageError
-from ..findings.catalog import SMALLEST, Finding, look_up
+from ..findings.catalog import SMALLEST, Finding
+from ..findings.lookup import look_up
 from ..findings.nights import FAILING, Night, record_nights
 from ..findings.outages import record_outages
 from ..report.campaign import MAX_FINDINGS, render_campaign, render_campaign_junit
 from ..report.run_page import write_report
-from ..runner.run import interrupts
+from ..runner.signals import interrupts
 from ..search.real.shrink_run import MAX_REAL_SHRINKS, is_worth_shrinking
 from ..store.directory import RunDirectory
 from ..support.subcommand import Subcommand

@@ -21,7 +21,8 @@ from ..plugins.allowed_code import code_files
 from ..plugins.build_commands import build_command_of
 from ..plugins.libraries import imported_distributions
 from ..plugins.source_files import FILE_MODULE_PREFIX, roots_of
-from ..runner.prepare import RunOptions, named_plan, prepare
+from ..runner.plan_choice import named_plan
+from ..runner.prepare import RunOptions, prepare
 from ..servers.builds import asked_builds
 from ..servers.compose.project import TOOLS as PROJECT_TOOLS
 from ..servers.images import TOOLS, Image

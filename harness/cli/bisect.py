@@ -17,11 +17,11 @@ from ..diagnosis.bisect.revision_runs import RevisionRuns
 from ..diagnosis.bisect.search import DEFAULT_TIME, Answer, Bisection
 from ..diagnosis.bisect.tree import commits_between, other_revisions, release_before
 from ..errors import UNKNOWN, VALID, UsageError
-from ..findings.catalog import Finding, look_up
 from ..findings.fingerprint import fingerprint
+from ..findings.lookup import look_up
 from ..replay.file import read_replay, write_replay
 from ..report.bisect import bisection_to_json, render_bisection
-from ..runner.run import interrupts
+from ..runner.signals import interrupts
 from ..search.reproduce_run import violated
 from ..spec.record import RUN, stored_record
 from ..store.directory import RunDirectory, is_run
@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ..diagnosis.bisect.suspects import Suspects
+    from ..findings.catalog import Finding
 
 
 @click.command()

@@ -22,7 +22,8 @@ from ..plugins.revisions import revision_of
 from ..replay.file import read_replay
 from ..replay.simulated_run import REPLAY, keep_case
 from ..report.explore import ExplorationLine, render_campaign, render_crashes
-from ..runner.prepare import find_properties, named_bugs
+from ..runner.plan_choice import named_bugs
+from ..runner.prepare import find_properties
 from ..search.crash_points import crash_everywhere, scenario
 from ..search.explore import STARTUP_SECONDS, search_task, within
 from ..search.explore import explore as run_seeds

@@ -16,10 +16,11 @@ import click
 
 from ..compat.findings import current_id
 from ..errors import INVALID, UNKNOWN, VALID, UsageError
-from ..findings.catalog import OPEN_STATES, SMALLEST, Finding, find, runs_of, split_off
+from ..findings.catalog import OPEN_STATES, SMALLEST, Finding
 from ..findings.catalog import findings as findings_of
 from ..findings.grouping import Grouping
 from ..findings.index import Index, Query
+from ..findings.lookup import find, runs_of, split_off
 from ..findings.marks import (
     IN_REPOSITORY,
     change_remark,

@@ -13,8 +13,9 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import UsageError
-from ..findings.catalog import findings, runs_of
+from ..findings.catalog import findings
 from ..findings.index import VERDICTS, Index, Query
+from ..findings.lookup import runs_of
 from ..report import runs as report
 from ..report.runs import describe, differences
 from ..report.stored_story import read_story

@@ -15,7 +15,7 @@ from ..plugins.allowed_code import allowing
 from ..replay.file import read_replay
 from ..report.simulated_failure import write_failure
 from ..report.text import plural
-from ..runner.run import interrupts
+from ..runner.signals import interrupts
 from ..shrink.shrinker import DEFAULT_TIME, Shrunk, Size, processors
 from ..shrink.shrinker import shrink as make_small
 from ..spec.record import RUN, read_record

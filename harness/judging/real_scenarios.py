@@ -11,7 +11,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..verdict import SANITY_CHECKS, Cause
+from ..verdict import Cause
+from ..verdict_terms import SANITY_CHECKS
 
 if TYPE_CHECKING:
     from ..spec.resolve import Resolved

@@ -26,7 +26,8 @@ from ..backends.sim.environment import EVEN, USUAL
 from ..judging.judge import judge, keep_verdict
 from ..judging.live_check import LiveChecker
 from ..runner.prepare import Prepared, prepare_again
-from ..runner.run import begin_record, first_crash, interrupts
+from ..runner.run import begin_record, first_crash
+from ..runner.signals import interrupts
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_traces
 from ..simulation.longer_timeouts import CHECK_TIMEOUT, repeat_with_longer_timeouts
 from ..simulation.programs import check_simulable_programs, with_hash_seed

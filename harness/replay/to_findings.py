@@ -14,8 +14,9 @@ from msgspec.structs import replace
 
 from ..compat.findings import current_id
 from ..errors import UsageError
-from ..findings.catalog import CLOSED, SMALLEST, failing_change, findings, runs_of
+from ..findings.catalog import CLOSED, SMALLEST, failing_change, findings
 from ..findings.index import Index
+from ..findings.lookup import runs_of
 from ..findings.nights import Night, record_nights
 from ..plugins import registry
 from ..plugins.revisions import revision_of

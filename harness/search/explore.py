@@ -16,7 +16,7 @@ from ..backends.external_nodes import prepare_nodes
 from ..backends.sim.watchdog import StuckError, after, time_limit
 from ..compat.guided import warn_if_guided
 from ..errors import HarnessError
-from ..runner.prepare import named_bugs
+from ..runner.plan_choice import named_bugs
 from ..simulation.coverage import milestones_of
 from ..store.run_journals import FAILED
 from ..support.workers import in_order

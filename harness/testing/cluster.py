@@ -21,7 +21,8 @@ from ..backends.capabilities import SIM, STEPS, can, is_adapter, is_simulated
 from ..errors import UsageError, check_limit
 from ..limits import REAL_CLIENTS
 from ..plugins import registry
-from ..runner.prepare import named_bugs, prepare
+from ..runner.plan_choice import named_bugs
+from ..runner.prepare import prepare
 from ..runner.script import LAST_TRY
 from ..simulation.driven_run import empty_case
 from ..spec.keywords import run_options

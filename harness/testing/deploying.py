@@ -22,7 +22,7 @@ from ..plugins.allowed_code import allowing
 from ..plugins.source_files import package_of
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare
-from ..runner.run import passing_interrupts_on
+from ..runner.signals import passing_interrupts_on
 from ..servers.endpoints import secrets_forgotten
 from ..spec.keywords import run_options
 from ..spec.record import RunRecord, read_record

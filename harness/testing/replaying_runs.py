@@ -16,7 +16,7 @@ from ..replay.places import moved, offering_this_machine
 from ..replay.real_failure import recorded_violations, repeat_failure
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare_again
-from ..runner.run import passing_interrupts_on
+from ..runner.signals import passing_interrupts_on
 from ..running.urls import endpoints_in
 from ..servers.endpoints import remember_secrets, secrets_forgotten
 from ..spec.record import read_record

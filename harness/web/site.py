@@ -20,9 +20,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from ..errors import UsageError
-from ..findings.catalog import OPEN_STATES, Finding, find, findings, runs_of
+from ..findings.catalog import OPEN_STATES, Finding, findings
 from ..findings.index import VERDICTS, Index, Query
 from ..findings.index_rows import PLANNED
+from ..findings.lookup import find, runs_of
 from ..plugins import registry
 from ..report.finding_page import finding_page_parts, folder_in_store
 from ..report.findings import heading_of, rate_of, state_of

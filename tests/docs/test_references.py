@@ -23,7 +23,7 @@ from splitbrain.judging import (
     outage_context,
 )
 from splitbrain.judging.rules import judgement
-from splitbrain.verdict import CHECKS
+from splitbrain.verdict_terms import CHECKS
 
 LISTED = list(api.MODULES)
 

@@ -6,7 +6,7 @@ import pytest
 
 from splitbrain.plugins import registry
 from splitbrain.report.narrative.phrases import NO_WORDS, words_of
-from splitbrain.runner.prepare import plan_of
+from splitbrain.runner.plan_choice import plan_of
 from splitbrain.spec.resolve import resolve_parts
 
 NODE = """

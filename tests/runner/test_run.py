@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from splitbrain.runner.run import interrupts
+from splitbrain.runner.signals import interrupts
 
 
 @pytest.fixture

@@ -7,11 +7,12 @@ import subprocess
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.findings.catalog import find, findings, look_up, runs_of, split_off
+from splitbrain.findings.catalog import findings
 from splitbrain.findings.crashes import cause_of
 from splitbrain.findings.fingerprint import fingerprint
 from splitbrain.findings.index import Index
 from splitbrain.findings.known import known_findings
+from splitbrain.findings.lookup import find, look_up, runs_of, split_off
 from splitbrain.findings.marks import REMARKS, change_remark
 from splitbrain.findings.nights import Night, record_nights
 from splitbrain.main import main

@@ -7,7 +7,8 @@ each fault's span. `judgement.judge_facts` applies these rules to them:
     outages.py                        the table of the times for which clients asked in vain
     missed_claims.py, availability.py no outage of the whole system is longer than it claims
     service.py, keys.py, workers.py   what worked before the faults works after them
-    rates.py, counted_attempts.py     and it fails no more often than it did, also under a tolerated fault
+    rates.py, rises.py                and it fails no more often than it did, also under a tolerated fault
+    counted_attempts.py               which failures count for that
     cut_off.py                        an outage is still told if the run was interrupted
     exits.py                          every exit is judged, and a node has to stay up
     excuses.py                        an excuse turns a violation into a doubt, and never into a pass

@@ -21,8 +21,9 @@ from msgspec.structs import replace
 from ... import parts
 from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
-from ...findings.catalog import Finding, findings, runs_of
+from ...findings.catalog import Finding, findings
 from ...findings.index import Index
+from ...findings.lookup import runs_of
 from ...judging.signatures import read_shrunk
 from ...plugins.allowed_code import CODE
 from ...runner.saved_folders import START

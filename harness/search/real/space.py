@@ -18,7 +18,8 @@ from ...faults.random_plan import rooms_of
 from ...faults.targets import split_aim
 from ...plugins import registry
 from ...runner.deployment import may_mount
-from ...runner.prepare import Prepared, RunOptions, implied_faults, prepare
+from ...runner.plan_choice import implied_faults
+from ...runner.prepare import Prepared, RunOptions, prepare
 from ...servers.faults.administration import Maintenance
 from ...support.server_settings import names_running_system
 
