@@ -56,12 +56,12 @@ def test_one_that_claims_to_need_its_primary_passes_and_says_how_little_it_claim
 
 @pytest.mark.slow
 @pytest.mark.parametrize("on", ["sim", pytest.param("local", marks=pytest.mark.cluster)])
-def test_a_primary_that_stays_dead_convicts_a_store_that_never_fails_over(splitbrain, tmp_path, on):
+def test_a_primary_that_stays_dead_convicts_a_store_that_never_fails_over(judged, tmp_path, on):
     crash = {"id": "crash", "fault": "crash-stop", "at": 1.0, "for": 1.0, "target": ["n1"]}
     path = tmp_path / "plan.json"
     path.write_text(json.dumps({"version": 2, "seed": 1, "duration": 2.5, "faults": [crash]}))
     options = ("--on", on, "--plan", path, "--seed", 1, "--rate", 30)
-    ended = splitbrain("run", f"{SYSTEMS}:NeverFailsOver", *options)
+    ended = judged("run", f"{SYSTEMS}:NeverFailsOver", *options)
     assert (ended.code, ended.kinds) == (1, {"LIVE"})
 
 

@@ -102,7 +102,8 @@ class Recorder(Servers):
 
 def recording(name, result):
     def method(self, db, *arguments):
-        print(json.dumps([name, *arguments]), flush=True)
+        # In one write, since several clients print at once.
+        print(json.dumps([name, *arguments]) + "\\n", end="", flush=True)
         return result
     return method
 

@@ -263,8 +263,9 @@ def test_ssh_takes_over_after_one_failed_login_of_paramiko(configure, server, tm
     key = shutil.copy(server["dir"] / "other.pub", tmp_path / "key.pub")
     keygen("-s", server["dir"] / "ca", "-I", "user", "-n", tmp_path.owner(), key)
     config = configure(Case("IdentitiesOnly yes", identity="{here}/key", agent=True))
-    assert "accepts no key" in attempt(config, "paramiko")
     log = server["dir"] / "sshd_config.log"
+    log.write_text("")  # earlier tests have been refused too
+    assert "accepts no key" in attempt(config, "paramiko")
     refused = "authenticating user"  # as in "Connection closed by ..." and "Disconnected from ..."
     eventually(lambda: refused in log.read_text())
     log.write_text("")
