@@ -124,6 +124,7 @@ def test_a_finding_is_new_still_failing_gone_and_returned(nights):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("provider", "trouble", "told", "is_green"),
     [

@@ -145,6 +145,7 @@ def test_a_run_that_still_fails_without_the_needed_faults_is_another_bug(night):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("place", ["store/findings.toml", "splitbrain-findings.toml", "the campaign file"])
 def test_a_mark_without_a_scope_goes_on_excusing_its_own_bug_and_no_other(night, place):
     entry = f'[[known]]\nfinding = "{night.finding}"\nuntil = 2999-01-01\n'

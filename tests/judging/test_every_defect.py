@@ -59,6 +59,7 @@ COMMANDS = [run_simulated, explore, campaign]
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("defect", DEFECTS)
 def test_a_store_that_serves_less_fails(command, defect, tmp_path):
@@ -76,6 +77,7 @@ def test_its_twin_passes(command, twin, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.cluster
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("defect", [*DEFECTS, *TWINS])
 def test_processes_get_the_same_verdict(defect, tmp_path, judged):
     ended = judged("run", write_store(tmp_path, defect), "--on", "local", *RUN)
@@ -83,6 +85,7 @@ def test_processes_get_the_same_verdict(defect, tmp_path, judged):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("defect", DEFECTS)
 def test_its_failure_can_be_shrunk_and_replayed_and_is_gone_after_the_fix(defect, tmp_path):
     run = run_simulated(write_store(tmp_path, defect), tmp_path).run
@@ -147,6 +150,7 @@ NARROWED = [("kind", "node"), ("kind", "share"), ("key", "node"), ("node", "shar
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("narrowed", NARROWED, ids=" and ".join)
 @settings(max_examples=6, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(data=st.data())

@@ -33,6 +33,7 @@ def system(habit, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(("command", "habit"), SIMULATIONS)
 def test_it_passes_in_simulation(command, system, tmp_path):
     ended = command(system, tmp_path)
@@ -46,6 +47,7 @@ def test_it_passes_under_pytest(system, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.cluster
+@pytest.mark.sampled(3)
 def test_it_passes_on_processes(system, judged):
     ended = judged("run", system, "--on", "local", *RUN)
     assert ended.code == 0, ended.verdict["reason"]

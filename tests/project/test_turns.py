@@ -33,6 +33,19 @@ def test_loop(seeds):
         print("seed", seed)
         assert str(seed) != os.environ.get("FAILS_AT")
 """
+SWEEP = """
+import pytest
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("command", ["run", "explore"])
+@pytest.mark.parametrize("defect", ["a", "b", "c", pytest.param("d", marks=pytest.mark.every_push), "e"])
+def test_table(command, defect): pass
+
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("command", ["run", "explore", "campaign"])
+@pytest.mark.parametrize("defect", ["a", "b", "c"])
+def test_square(command, defect): pass
+"""
 EXPENSIVE = [f"test_expensive[{case}]" for case in range(20)]
 ALWAYS = ["test_quick", "test_every_night", "test_loop[fixed]", "test_loop[new]"]
 ONCE = "pytest.main(['--record-passed=passed', *sys.argv[1:]])"
@@ -163,3 +176,18 @@ def test_a_new_night_forgets_what_has_passed_but_not_what_has_failed(run, tmp_pa
 def test_the_night_refuses_what_is_no_date():
     refused = subprocess.run([TOP / ".ci/night", "part-3"], capture_output=True, text=True, check=False)
     assert (refused.returncode, "part-3 is no date" in refused.stderr) == (64, True)
+
+
+def test_a_push_gets_a_spread_sample_of_a_sweep_and_the_nights_get_the_rest(run, tmp_path):
+    (tmp_path / "test_it.py").write_text(SWEEP)
+
+    def cases(function, *options):
+        return re.findall(rf"{function}\[(\w)-(\w+)\]", run("--collect-only", "-q", *options))
+
+    on_push = cases("test_square", "-m", "not nightly")
+    assert [len(set(values)) for values in zip(*on_push, strict=True)] == [3, 3]
+    at_night = cases("test_square", "-m", "nightly")
+    assert (len(on_push), len({*on_push, *at_night})) == (3, 9)
+    table = cases("test_table", "-m", "not nightly")
+    assert len(table) == 4
+    assert {("d", "run"), ("d", "explore")} < set(table)
