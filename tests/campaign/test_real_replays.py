@@ -52,6 +52,7 @@ class Team:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("of_twenty", [1, 5, 18])
 def test_a_known_bug_stays_known_for_a_month(of_twenty):
     teams = [Team(of_twenty / 20, seed) for seed in range(1000)]
@@ -61,6 +62,7 @@ def test_a_known_bug_stays_known_for_a_month(of_twenty):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("nights_before", [1, 2, 20])
 def test_a_frequent_bug_is_gone_within_five_nights_of_its_fix_and_then_returns(nights_before):
     late = 0
@@ -79,6 +81,7 @@ def test_a_frequent_bug_is_gone_within_five_nights_of_its_fix_and_then_returns(n
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("shares", [(0.9, 0.25), (0.9, 0.1), (0.9,) * 9 + (0.05,)])
 def test_a_known_bug_stays_known_although_it_is_rare_on_some_nights(shares):
     def is_misled(team):

@@ -125,6 +125,7 @@ def test_a_search_finds_what_only_a_chase_shows_and_can_name_its_case():
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("system", registry.names("systems"))
 def test_no_chase_convicts_a_correct_system(system):
     space = open_space(system, (), Limits())

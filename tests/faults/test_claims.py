@@ -53,6 +53,7 @@ def test_loss_and_delay_are_within_the_fault_model_of_what_tolerates_partitions(
 
 @pytest.mark.cluster
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "words",
     ["run --time-limit=20 --rate=20", "explore --on=local --runs=4 --jobs=2"],

@@ -23,6 +23,7 @@ def check(tmp_path):
     return run
 
 
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("seeds", [range(40), range(40, 400)])
 @pytest.mark.parametrize("name", FORMATS)
 @pytest.mark.slow

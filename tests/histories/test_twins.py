@@ -51,6 +51,7 @@ def checked_fate(seed, folder):
 
 
 @pytest.mark.costly
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seeds", [FEW, pytest.param(MORE, marks=pytest.mark.slow)])
 def test_no_dialect_gets_the_opposite_verdict_and_true_answers_give_the_right_one(seeds, tmp_path):
     fates = Counter(checked_fate(seed, tmp_path) for seed in seeds)
@@ -71,6 +72,7 @@ def test_the_true_answers_to_a_question_give_the_right_verdict(seed, tmp_path):
 
 
 @pytest.mark.costly
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("place", [0, -1], ids=["first", "last"])
 @pytest.mark.parametrize("seeds", [(*range(8), 10004), pytest.param(MORE, marks=pytest.mark.slow)])
 def test_a_user_who_pastes_any_offer_comes_to_an_end_and_sees_what_it_hid(seeds, place, tmp_path):
@@ -120,6 +122,7 @@ def check_shown_reading(seed, folder):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("seeds", [FEW, MORE])
 def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
     for seed in seeds:

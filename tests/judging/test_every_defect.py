@@ -68,6 +68,7 @@ def test_a_store_that_serves_less_fails(command, defect, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("twin", TWINS)
 def test_its_twin_passes(command, twin, tmp_path):

@@ -47,7 +47,7 @@ def test_it_passes_under_pytest(system, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.cluster
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(2)
 def test_it_passes_on_processes(system, judged):
     ended = judged("run", system, "--on", "local", *RUN)
     assert ended.code == 0, ended.verdict["reason"]

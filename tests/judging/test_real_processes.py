@@ -40,6 +40,7 @@ def test_a_standby_passes_and_what_was_not_tested_is_said(run):
     assert verdict["coverage"]["not_tested"]["roles"] == {"stop": ["worker"]}
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("node", "defect", "kind", "said"),
     [

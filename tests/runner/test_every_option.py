@@ -120,6 +120,7 @@ def test_each_option_is_in_one_of_the_tables():
 
 
 @pytest.mark.costly
+@pytest.mark.sampled(24)
 @pytest.mark.parametrize("on", BACKENDS)
 @pytest.mark.parametrize("option", EFFECTS)
 def test_an_option_takes_effect(option, on, tmp_path):

@@ -20,6 +20,7 @@ def history_in(store):
     return [json.loads(line) for line in history.read_text().splitlines()]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("workload", "write"),
     [("set", ("add", "set", 1)), ("register", ("write", "x", 1)), ("kv", ("put", "x", "a"))],

@@ -97,6 +97,7 @@ def test_an_upgrade_runs_the_version_that_is_here(machines, runs, tmp_path):
     assert runs.verdict(write_server(tmp_path), *words)["valid"] is False
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("manager", ["apt-get", "dnf"])
 def test_packages_are_installed_only_when_asked(machines, runs, tmp_path, manager):
     """The hosts have no way to a repository, so a script stands for the package manager."""

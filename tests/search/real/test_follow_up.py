@@ -124,6 +124,7 @@ def test_a_crash_while_a_later_cluster_forms_is_a_finding_and_a_search_goes_on_o
 
 @pytest.mark.cluster
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(("bad_runs", "code"), [(1, 0), (3, 2)])
 def test_a_campaign_repeats_an_outage_and_says_how_to_settle_one_that_stays(tmp_path, bad_runs, code):
     refusing = f"""

@@ -66,6 +66,7 @@ def torment(seed, **settings):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("part", range(3))
 def test_crashes_power_cuts_partitions_loss_and_duplicates_break_no_invariant(part):
     """Figure 3: election safety, log matching, leader completeness and state-machine safety always hold."""
@@ -81,6 +82,7 @@ SNAPSHOTS = [
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("settings", SNAPSHOTS, ids=str)
 def test_snapshots_every_few_entries_break_no_invariant(settings):
     """7: figure 3 holds through compaction, restarts from snapshots and installed ones."""

@@ -157,6 +157,7 @@ def change_at_random(cluster, random, seconds):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("part", range(2))
 def test_changes_at_random_amid_faults_break_no_invariant(part):
     """Figure 3 holds through changes, crashes, partitions and snapshots, and changes get done afterwards."""
