@@ -315,3 +315,15 @@ def test_the_first_run_of_a_search_ends_at_its_violation(tmp_path):
     verdict = json.loads(ended.stdout)
     assert read_record(RunDirectory(tmp_path / verdict["violations"][0]["run"])).outcome.stopped
     assert verdict["next_seed"] == 1
+
+
+@pytest.mark.costly
+@pytest.mark.needs("redis-server")
+def test_a_search_of_several_roles_cuts_their_leader_off_first():
+    space = open_space(RunOptions("redis-sentinel", faults=("partition", "lost-reply")))
+    *cuts, last = CaseGenerator(space, 0).opening(60).plan(space).faults
+    assert [cut.parameters for cut in cuts] == [{"shape": "leader-alone"}] * 3
+    assert last.fault == "lost-reply"
+    (only,) = CaseGenerator(space, 0).opening(2 * space.system.recovery).plan(space).faults
+    assert only.parameters == {"shape": "leader-alone"}
+    assert only.lasts > cuts[0].lasts
