@@ -324,6 +324,6 @@ def test_a_search_of_several_roles_cuts_their_leader_off_first():
     *cuts, last = CaseGenerator(space, 0).opening(60).plan(space).faults
     assert [cut.parameters for cut in cuts] == [{"shape": "leader-alone"}] * 3
     assert last.fault == "lost-reply"
-    (only,) = CaseGenerator(space, 0).opening(2 * space.system.recovery).plan(space).faults
+    (only,) = CaseGenerator(space, 0).opening(2.8 * space.system.recovery).plan(space).faults
     assert only.parameters == {"shape": "leader-alone"}
     assert only.lasts > cuts[0].lasts
