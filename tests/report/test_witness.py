@@ -14,7 +14,8 @@ from splitbrain.main import main
 from splitbrain.report.witness import text as witness_text
 from splitbrain.report.witness.graph import joined_steps
 from splitbrain.report.witness.labels import label_of
-from splitbrain.report.witness.view import witness_of
+from splitbrain.report.witness.view import WitnessEvent, witness_of
+from splitbrain.report.witness.where import FaultWindow, where_and_when
 from splitbrain.store.directory import RunDirectory
 
 
@@ -279,3 +280,11 @@ def test_a_job_that_was_accepted_before_all_faults_may_be_lost_by_any(tmp_path):
     assert witness.where.endswith("The next fault was kill (n1) at 1.000 s.")
     assert [fault.name for fault in witness.faults] == ["kill"]
     assert witness.is_open
+
+
+def test_an_answer_between_two_faults_did_not_come_before_any_fault():
+    blamed = WitnessEvent("read 1", "n1", 3.0, 3.1, position=0, complete=1, blamed=True)
+    later = WitnessEvent("read 0", "n1", 9.0, 9.1, position=2, complete=3)
+    kills = [FaultWindow("kill", ("n1",), "kill (n1)", began, began + 1) for began in (1.0, 5.0)]
+    sentence, _ = where_and_when([blamed, later], [], kills)
+    assert sentence.endswith("after kill (n1), which ended at 2.000 s.")

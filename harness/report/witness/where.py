@@ -257,6 +257,8 @@ def _spans_then(
     more = [f"{len(on) - len(named)} more"] if len(on) > len(named) else []
     clauses = [f"during {listed([*named, *more])}"] if on else []
     over = [each for each in faults_around(events, faults) if each not in on and each.began <= end]
+    if not on and not over:  # the faults among the events all came later, but others may have come before
+        over = sorted((each for each in faults if each.began <= end), key=lambda each: each.began)[-1:]
     last = max(over, key=lambda each: (relevance(each), each.ended or 0.0), default=None)
     if last is not None and (not on or relevance(last) > relevance(on[0])):
         place = 1 if on and relevance(on[0]) else 0
