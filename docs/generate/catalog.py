@@ -8,7 +8,7 @@ import re
 import sys
 from typing import Any
 
-from splitbrain import limits, verdict, verdict_terms
+from splitbrain import limits, verdict
 from splitbrain.backends.capabilities import SIM, backends_with
 from splitbrain.checkers.isolation import level_names, levels
 from splitbrain.checkers.isolation.predicates import names as predicates
@@ -369,17 +369,14 @@ def _verdicts() -> str:
         ),
         table(
             ("check", "it passes if"),
-            [
-                (f"`{verdict_terms.name_of_check(name)}`", meaning)
-                for name, meaning in verdict_terms.CHECKS.items()
-            ],
+            [(f"`{verdict.name_of_check(name)}`", meaning) for name, meaning in verdict.CHECKS.items()],
         ),
         "## Violations",
         paragraph(
             """An INVALID verdict names the kind of its violation by one of these codes. Some workloads use
             the name of an anomaly instead, such as `lost-write`."""
         ),
-        table(("kind", "meaning"), verdict_terms.KINDS.items()),
+        table(("kind", "meaning"), verdict.KINDS.items()),
         "## Sanity checks",
         paragraph(
             """Sanity checks show that a run could have found a bug. If one fails, a run that would have been
@@ -388,8 +385,7 @@ def _verdicts() -> str:
             one recovery in a hundred may be late."""
         ),
         table(
-            ("check", "it passes if"),
-            [(f"`{name}`", said) for name, said in verdict_terms.SANITY_CHECKS.items()],
+            ("check", "it passes if"), [(f"`{name}`", said) for name, said in verdict.SANITY_CHECKS.items()]
         ),
         "## Causes of UNKNOWN",
         "With `--json`, an UNKNOWN verdict has one or more of these words in its field `causes`:",

@@ -21,8 +21,7 @@ from ..report.output_files import check_writable, write_text
 from ..report.progress import LiveLine
 from ..search.generate.space import Limits, open_space
 from ..support.workers import cores
-from ..verdict import exit_code
-from ..verdict_terms import KINDS
+from ..verdict import KINDS, exit_code
 from .help import OptionsByTopic, option
 from .lists import show
 from .options import (

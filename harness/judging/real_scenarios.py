@@ -11,8 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..verdict import Cause
-from ..verdict_terms import SANITY_CHECKS
+from ..verdict import SANITY_CHECKS, Cause
 
 if TYPE_CHECKING:
     from ..spec.resolve import Resolved

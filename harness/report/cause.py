@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
-from ..verdict_terms import kind_in_words
+from ..verdict import kind_in_words
 from .cause_events import Decision, decisions
 from .text import DEFAULT_WIDTH, plural, printable, wrap
 

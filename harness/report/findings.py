@@ -18,7 +18,7 @@ from ..store.directory import RunDirectory
 from ..store.recognise import shrunk_runs
 from ..support.server_settings import AT
 from ..support.typed_json import to_json
-from ..verdict_terms import kind_in_words
+from ..verdict import kind_in_words
 from .code_changes import changes_before, read_changes
 from .stored_story import read_story
 from .text import number, plural, printable, terminal_width, wrap

@@ -23,7 +23,7 @@ from splitbrain.judging import (
     outage_context,
 )
 from splitbrain.judging.rules import judgement
-from splitbrain.verdict_terms import CHECKS
+from splitbrain.verdict import CHECKS
 
 LISTED = list(api.MODULES)
 

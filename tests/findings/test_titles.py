@@ -13,8 +13,7 @@ from splitbrain.histories import build_history
 from splitbrain.judging.symptoms import with_symptoms
 from splitbrain.plugins import registry
 from splitbrain.report.verdict import render_verdict
-from splitbrain.verdict import conclude
-from splitbrain.verdict_terms import KINDS
+from splitbrain.verdict import KINDS, conclude
 
 
 def violation(story, **signature):

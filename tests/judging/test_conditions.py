@@ -20,7 +20,7 @@ from splitbrain.spec.record import Outcome, RunRecord, damage, describe
 from splitbrain.store.directory import RunDirectory
 from splitbrain.sweep.trials.log import TrialLog, TrialRecord, write_trials
 from splitbrain.sweep.trials.verdict import gates_for_trials
-from splitbrain.verdict_terms import SANITY_CHECKS
+from splitbrain.verdict import SANITY_CHECKS
 from tests.judging import stories
 from tests.judging.test_sanity_checks import NOTES, gates, operations, record, silent_between
 from tests.simulation.failing_cases import spec

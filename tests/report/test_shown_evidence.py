@@ -8,7 +8,7 @@ from splitbrain.histories import build_history
 from splitbrain.report.verdict import render_verdict
 from splitbrain.report.witness.labels import value_text
 from splitbrain.report.witness.page import render_page
-from splitbrain.verdict_terms import KINDS
+from splitbrain.verdict import KINDS
 from tests.report.test_page import seen
 
 RAW = 24655803405

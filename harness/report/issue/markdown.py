@@ -24,7 +24,7 @@ from ...backends.capabilities import is_simulated
 from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import TrialCall
 from ...support.server_settings import COMPOSE, LOAD
-from ...verdict_terms import KINDS
+from ...verdict import KINDS
 from ..documents.searches import Shrunk
 from ..real_search import what_is_needed, which_files
 from ..text import clock, plural, shorten

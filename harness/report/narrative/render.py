@@ -14,8 +14,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.sim.steps import Steps
 from ...spec.members import as_typed
-from ...verdict import ordered_violations
-from ...verdict_terms import kind_in_words
+from ...verdict import kind_in_words, ordered_violations
 from ..text import DEFAULT_WIDTH, GAP, plural, printable, shorten, wrap
 from ..witness.view import POSITIONS
 from .arrivals import arrival_sentences, mishaps_in_words
