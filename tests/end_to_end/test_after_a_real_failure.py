@@ -92,7 +92,7 @@ def a_run_over_ssh(project):
         assert splitbrain("hosts", "remove", folder=project).returncode == 0
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("fail", [a_run, a_search, a_shrunk_plan, a_scenario, a_sweep, a_run_over_ssh])
 def test_the_command_of_a_drafted_issue_fails_again_in_its_folder_alone(fail, project, tmp_path, request):
     if fail is a_run_over_ssh:

@@ -78,7 +78,7 @@ def test_its_twin_passes(command, twin, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.cluster
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("defect", [*DEFECTS, *TWINS])
 def test_processes_get_the_same_verdict(defect, tmp_path, judged):
     ended = judged("run", write_store(tmp_path, defect), "--on", "local", *RUN)
@@ -86,7 +86,7 @@ def test_processes_get_the_same_verdict(defect, tmp_path, judged):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("defect", DEFECTS)
 def test_its_failure_can_be_shrunk_and_replayed_and_is_gone_after_the_fix(defect, tmp_path):
     run = run_simulated(write_store(tmp_path, defect), tmp_path).run
@@ -99,6 +99,7 @@ def test_its_failure_can_be_shrunk_and_replayed_and_is_gone_after_the_fix(defect
 
 
 @pytest.mark.costly
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("defect", DEFECTS)
 def test_it_fails_under_pytest(defect, tmp_path):
     system = write_store(tmp_path, defect)

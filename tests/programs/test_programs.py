@@ -1,4 +1,8 @@
-"""Each program of `table.toml` gets its right verdict."""
+"""Each program of `table.toml` gets its right verdict.
+
+A search of a correct program never ends early, so those are most of the table's time. A push runs their
+first seeds. The whole searches take turns at night, and `make compare` runs them all.
+"""
 
 import json
 import sys
@@ -9,17 +13,29 @@ import pytest
 from tests.programs.kept import KeptResults, name_of_work_tree
 from tests.programs.table import MAX_SECONDS, read_rows, run
 
+WHOLE_SEARCH, FIRST_SEEDS = "--runs 100 ", "--runs 20 "
+
+
+def case(row, *marks):
+    marks = [*marks, pytest.mark.needs(*row.needs)]
+    if row.on_push:
+        marks.append(pytest.mark.every_push)
+    if row.is_real:
+        marks.append(pytest.mark.cluster)
+    if row.limit:
+        marks.append(pytest.mark.xfail(reason=row.limit))
+    return pytest.param(row, id=row.name, marks=marks)
+
 
 def cases():
     for row in read_rows():
-        marks = [pytest.mark.needs(*row.needs)]
-        if row.on_push:
-            marks.append(pytest.mark.every_push)
-        if row.is_real:
-            marks.append(pytest.mark.cluster)
-        if row.limit:
-            marks.append(pytest.mark.xfail(reason=row.limit))
-        yield pytest.param(row, id=row.name, marks=marks)
+        # An excuse or a known limit may show only in a later seed.
+        if row.verdict == "VALID" and WHOLE_SEARCH in row.command and not (row.excuse or row.limit):
+            shortened = row.command.replace(WHOLE_SEARCH, FIRST_SEEDS)
+            yield case(row._replace(name=f"{row.name}/first-seeds", command=shortened))
+            yield case(row._replace(on_push=False), pytest.mark.nightly(in_turn=True))
+        else:
+            yield case(row)
 
 
 def stored_verdict(ended):

@@ -1,6 +1,14 @@
 """The recorded times of the tests balance the shards, and stay within the budget of a push."""
 
-from tests.fixtures.times import BUDGET_SECONDS, OTHERS, balanced, excess, recorded_times, times_in
+from tests.fixtures.times import (
+    BUDGET_SECONDS,
+    OTHERS,
+    balanced,
+    excess,
+    first_half,
+    recorded_times,
+    times_in,
+)
 
 
 def test_the_cases_of_a_function_are_summed_and_a_repeated_test_counts_once():
@@ -12,6 +20,12 @@ def test_a_long_test_gets_a_shard_to_itself():
     tests = ["a.py::long", *(f"a.py::short[{case}]" for case in range(6))]
     part_of = balanced(tests, 2, {"a.py::long": [60, 1], "a.py::short": [60, 6]})
     assert [part_of[test] for test in tests] == [0, 1, 1, 1, 1, 1, 1]
+
+
+def test_a_list_of_tests_is_halved_by_time():
+    tests = ["a.py::long", *(f"a.py::short[{case}]" for case in range(6))]
+    assert first_half(tests, {"a.py::long": [40, 1], "a.py::short": [60, 6]}) == 2
+    assert first_half([], {}) == 0
 
 
 def test_the_recorded_times_keep_to_the_budget():

@@ -46,6 +46,28 @@ def test_table(command, defect): pass
 @pytest.mark.parametrize("defect", ["a", "b", "c"])
 def test_square(command, defect): pass
 """
+MIXED = """
+import os, pathlib, pytest, time
+
+def note(kind):
+    # No worker may be done, and take tests from another, before each has begun.
+    with open(os.environ["PYTEST_XDIST_WORKER"] + ".tests", "a") as file:
+        print(kind, file=file)
+    deadline = time.monotonic() + 60
+    while len(list(pathlib.Path().glob("*.tests"))) < 4 and time.monotonic() < deadline:
+        time.sleep(0.01)
+
+@pytest.mark.parametrize("case", range(19))
+def test_computes(case): note("computes")
+
+@pytest.mark.cluster
+@pytest.mark.parametrize("case", range(4))
+def test_waits(case): note("waits")
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("case", range(20))
+def test_left_out(case): pass
+"""
 EXPENSIVE = [f"test_expensive[{case}]" for case in range(20)]
 ALWAYS = ["test_quick", "test_every_night", "test_loop[fixed]", "test_loop[new]"]
 ONCE = "pytest.main(['--record-passed=passed', *sys.argv[1:]])"
@@ -58,8 +80,9 @@ pytestmark = pytest.mark.slow
 def run(tmp_path):
     """Run pytest on `TESTS`, and return what it prints."""
     (tmp_path / "test_it.py").write_text(TESTS)
+    # Without a folder of its own, pytest would begin by deleting those of earlier runs, which takes minutes.
     (tmp_path / "pytest.ini").write_text(
-        "[pytest]\naddopts = -p tests.fixtures.new_seeds -p tests.fixtures.selection"
+        "[pytest]\naddopts = -p tests.fixtures.new_seeds -p tests.fixtures.selection --basetemp=temporary"
     )
     (tmp_path / "passed").touch()
 
@@ -141,6 +164,13 @@ def test_the_named_systems_never_wait_for_their_turn(table):
     listed = subprocess.run(command, cwd=TOP, capture_output=True, text=True, check=True).stdout
     systems = set(re.findall(r"\[([\w-]+?)(?:-openssh|-paramiko)?\]", listed))
     assert systems >= {"kv", "paxos", "raft", "two-phase-commit"}
+
+
+def test_two_of_four_workers_begin_with_the_tests_that_wait(run, tmp_path):
+    (tmp_path / "test_it.py").write_text(MIXED)
+    run("-p", "xdist.plugin", "-n4", "--dist=worksteal", "-m", "not nightly")
+    first_tests = [file.read_text().split()[0] for file in tmp_path.glob("*.tests")]
+    assert sorted(first_tests) == ["computes", "computes", "waits", "waits"]
 
 
 def test_a_run_that_was_killed_goes_on_where_it_ended(run, tmp_path):

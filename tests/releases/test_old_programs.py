@@ -35,7 +35,7 @@ def run_examples(release, tmp_path, *arguments):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     "release",

@@ -68,7 +68,7 @@ def test_a_run_of_servers_is_judged_again(seed, tmp_path, command):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("release", RELEASES)
 def test_each_page_of_a_store_opens(release, tmp_path):
     store = unpacked(release, tmp_path) / "store"

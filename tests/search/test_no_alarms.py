@@ -18,7 +18,7 @@ def run(system, first, seeds, jobs):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(1)
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize(("system", "seeds"), [("raft", 200), ("kv", 150), ("two-phase-commit", 30)])
 def test_hundreds_of_seeds_raise_no_alarm_and_see_every_milestone(system, seeds):

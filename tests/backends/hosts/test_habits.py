@@ -83,7 +83,7 @@ def run(request, project):
     return run
 
 
-@pytest.mark.sampled(18)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("habits", ROWS)
 def test_it_is_valid_and_its_log_is_whole_plain_and_in_order(run, project, conclusive, habits):
     kill = plan(project, {"fault": "kill", "at": 1, "for": 0.2})
@@ -103,7 +103,7 @@ def test_it_is_valid_and_its_log_is_whole_plain_and_in_order(run, project, concl
     assert log.count("a setting and its value, \n") == (40_000 if "floods" in habits else 0), "not whole"
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("habits", ROWS)
 def test_the_crash_of_its_twin_is_named_by_its_last_words(run, habits):
     verdict = run(f"{habits} crashes", "--faults=none", "--time-limit=1")

@@ -54,7 +54,12 @@ def test_writes_that_keep_to_real_time_spare_the_search_among_all_orders(level, 
     assert check_history(stale_readers(Random(1), 600, lag=15), RwRegister, consistency=level).valid is True
 
 
-MORE_SEEDS = [pytest.param(range(first, first + 100), marks=pytest.mark.slow) for first in range(0, 400, 100)]
+MORE_SEEDS = [
+    pytest.param(
+        range(first, first + 100), marks=pytest.mark.nightly(in_turn=True) if first else pytest.mark.slow
+    )
+    for first in range(0, 400, 100)
+]
 
 
 @pytest.mark.costly
