@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from pathlib import Path
 
-PIDFD_GETFD = 438
-"""The number of this system call on every architecture that we run on."""
+PIDFD_OPEN, PIDFD_GETFD = 434, 438
+"""The numbers of these system calls on every architecture that we run on."""
 TIMEVAL_BYTES = 16
 _LIBC = ctypes.CDLL(None)
 
@@ -39,9 +39,8 @@ def _has_socket_timeout(pid: int, descriptor: int) -> bool:
     clock library's interception of `setsockopt` can notice the timeout.
     """
     with ExitStack() as stack:
-        try:
-            process = os.pidfd_open(pid)
-        except (OSError, AttributeError):
+        process = _LIBC.syscall(PIDFD_OPEN, pid, 0)  # conda-forge's Python has no `os.pidfd_open`
+        if process < 0:
             return False
         stack.callback(os.close, process)
         copy = _LIBC.syscall(PIDFD_GETFD, process, descriptor, 0)
