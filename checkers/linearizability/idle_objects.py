@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import pickle
 import sqlite3
+import weakref
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -42,7 +43,8 @@ class IdleObjects:
 
     def _spill(self) -> None:
         if self._file is None:
-            self._file = sqlite3.connect("", isolation_level=None)
+            self._file = sqlite3.connect("", isolation_level=None, check_same_thread=False)
+            weakref.finalize(self, self._file.close)  # in whichever thread drops the checker
             self._file.execute("CREATE TABLE idle (name BLOB PRIMARY KEY, state BLOB) WITHOUT ROWID")
         rows = [(pickle.dumps(name), pickle.dumps(state)) for name, state in self._states.items()]
         self._file.execute("BEGIN")

@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import os
 import sqlite3
-from contextlib import suppress
+from contextlib import ExitStack, closing, suppress
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 from zlib import crc32
@@ -283,26 +283,30 @@ class Index:
 def _open_file(path: Path) -> sqlite3.Connection:
     """Open the index, made anew if it is damaged or of another version. Fall back on one in memory."""
     for _ in range(2):  # the second attempt follows the deletion of an unusable file
-        database = None
         try:
-            database = sqlite3.connect(path, timeout=30)
-            version = database.execute("PRAGMA user_version").fetchone()[0]
-            if version == VERSION:
-                _require_writable(database)
-                return database
-            is_empty = not database.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]
-            if is_empty:
-                _create_tables(database)
-                return database
+            with ExitStack() as unless_usable:
+                database = unless_usable.enter_context(closing(sqlite3.connect(path, timeout=30)))
+                if _make_ready(database):
+                    unless_usable.pop_all()
+                    return database
         except sqlite3.OperationalError:
             break  # no place for it, such as a store that may only be read
         except sqlite3.DatabaseError:
             pass
-        if database is not None:
-            database.close()
         with suppress(OSError):
             path.unlink()
     return _open_in_memory()
+
+
+def _make_ready(database: sqlite3.Connection) -> bool:
+    """Give an empty database its tables, and return whether it is an index of this version."""
+    if database.execute("PRAGMA user_version").fetchone()[0] == VERSION:
+        _require_writable(database)
+        return True
+    is_empty = not database.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]
+    if is_empty:
+        _create_tables(database)
+    return is_empty
 
 
 def _open_in_memory() -> sqlite3.Connection:

@@ -3,6 +3,7 @@
 A transaction works on a private copy of the table in SQLite, and its changes are merged when it commits.
 """
 
+import atexit
 import re
 import sqlite3
 import threading
@@ -10,6 +11,7 @@ import threading
 from splitbrain.sql import Engine
 
 SHARED = sqlite3.connect(":memory:", isolation_level=None, check_same_thread=False)
+atexit.register(SHARED.close)
 LOCK = threading.Lock()
 
 
@@ -41,15 +43,18 @@ class Connection:
         return self
 
     def close(self):
-        pass
+        self.rollback()
 
     def rollback(self):
+        if self.copy:
+            self.copy.close()
         self.copy = None
 
     def commit(self):
         pass
 
     def take_snapshot(self):
+        self.rollback()
         self.copy = sqlite3.connect(":memory:", isolation_level=None, check_same_thread=False)
         SHARED.backup(self.copy)
         self.before = rows_of(self.copy)
@@ -73,9 +78,11 @@ class Serial(Engine):
                 db.take_snapshot()
                 db.has_written = False
             elif statement in ("COMMIT", "ROLLBACK"):
-                copy, db.copy = db.copy, None
-                if copy and statement == "COMMIT" and db.has_written:
-                    self.commit(db, differences(db.before, rows_of(copy)))
+                is_kept = db.copy and statement == "COMMIT" and db.has_written
+                changes = differences(db.before, rows_of(db.copy)) if is_kept else None
+                db.rollback()
+                if is_kept:
+                    self.commit(db, changes)
             else:
                 db.has_written = getattr(db, "has_written", False) or not statement.startswith("SELECT")
                 return self.run(db, statement)
