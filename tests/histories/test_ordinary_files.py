@@ -47,7 +47,7 @@ def test_a_month_may_have_its_name(told):
 
 @pytest.mark.parametrize("told", ["31 Feb 2024 10:00:00", "Mar 5 14:07:00", "5 Mar 2024 14:07:00 CET"])
 def test_a_date_that_is_impossible_or_incomplete_is_refused(told):
-    with pytest.raises(ValueError, match=r"expected|out of range"):
+    with pytest.raises(ValueError, match=r"expected|out of range|must be in range"):
         Moments().read(told)
 
 

@@ -11,8 +11,10 @@ import json
 import pkgutil
 import re
 import sys
+from enum import EnumType
 from importlib.metadata import distribution
 from pathlib import Path
+from types import MethodType
 
 import click
 
@@ -86,7 +88,9 @@ def describe(value):
     """Return how a value is called and, of a class, its public attributes and how its methods are called."""
     if not callable(value) or not getattr(value, "__module__", "").startswith("splitbrain"):
         return {}
-    described = {"": parameters(value)}
+    # From Python 3.12 on, the signature of an enum no longer shows all calls that it takes.
+    called = MethodType(EnumType.__call__, value) if isinstance(value, EnumType) else value
+    described = {"": parameters(called)}
     if inspect.isclass(value):
         ours = [base for base in value.__mro__ if base.__module__.startswith("splitbrain")]
         names = {name for base in ours for name in (*vars(base), *vars(base).get("__annotations__", ()))}

@@ -1,9 +1,11 @@
 """What programs see of a mounted disk's faults."""
 
+import ctypes
 import errno
 import mmap
 import os
 import shutil
+import struct
 import subprocess
 import sys
 from contextlib import contextmanager
@@ -12,6 +14,7 @@ import pytest
 
 from splitbrain.agent.libc import call
 
+RWF_DSYNC = 2
 LOSES_ALL = 1
 """A seed with which a power cut spares nothing of a single unsynced file."""
 LOSES_NAMES = 1
@@ -30,6 +33,13 @@ def sync_folder(path):
     folder = os.open(path, os.O_RDONLY)
     os.fsync(folder)
     os.close(folder)
+
+
+def with_a_flag_that_syncs(file):
+    """conda-forge's Python was built without `os.RWF_DSYNC`, so this calls the C library."""
+    data = ctypes.create_string_buffer(b"new")
+    vector = struct.pack("PN", ctypes.addressof(data), 3)
+    assert ctypes.CDLL(None).pwritev2(file, vector, 1, ctypes.c_long(0), RWF_DSYNC) == 3
 
 
 def through_a_mapping(file):
@@ -61,7 +71,7 @@ def kill(disk, process):
         (0, lambda file: os.write(file, b"new"), "old"),
         (0, lambda file: (os.write(file, b"new"), os.fdatasync(file)), "new"),
         (os.O_DSYNC, lambda file: os.write(file, b"new"), "new"),
-        (0, lambda file: os.pwritev(file, [b"new"], 0, os.RWF_DSYNC), "new"),
+        (0, with_a_flag_that_syncs, "new"),
         (0, through_a_mapping, "new"),
     ],
 )
