@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 
+from splitbrain.findings.replay_rate import CLEAN_NIGHTS
 from tests.end_to_end.compiled_server import ADAPTER, REGRESSION, write_server
 from tests.end_to_end.desk import Desk, commands_in
 from tests.end_to_end.service import Service
@@ -120,6 +121,8 @@ def test_nights_say_new_still_failing_and_gone_and_a_commit_closes_the_finding(t
 
     write_server(repository.folder)
     service.commit()
+    for _ in range(CLEAN_NIGHTS - 1):
+        assert ": not seen." in service.run("schedule").log
     assert ": gone." in service.run("schedule").log
 
     for finding in findings:
