@@ -33,6 +33,7 @@ ASKED = {
     177538839: "an answer that shows that the expected value of a cas is missing",
     887169307: "a key that is first asked about as what a delete found",
     125090264: "a flag of a cas in the field that has the results of reads",
+    550836053: "a flag that is false only after a timeout",
     2408: "two open fields, of which neither alone explains the violation",
 }
 FEW = (*range(16), *HARD)

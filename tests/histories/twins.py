@@ -321,6 +321,8 @@ class Twin(NamedTuple):
     log: Path
     reading: Path
     valid: bool
+    has_absent_keys: bool = True
+    """If not, a flag `found` is false only after a timeout, and so tells nothing."""
 
 
 def write_twin(seed, folder):
@@ -328,8 +330,10 @@ def write_twin(seed, folder):
     random = Random(seed // 4)
     bug = random.choice(BUGS) if seed // 4 % 2 else None
     dialect = Dialect(Random(f"dialect {seed}"))
-    twin = Twin(folder / f"{seed}.log", folder / f"{seed}.toml", bug is None)
-    twin.log.write_text(dialect.write(draw_history(random, bug)))
+    history = draw_history(random, bug)
+    has_absent_keys = any(each.outcome == "absent" for each in history)
+    twin = Twin(folder / f"{seed}.log", folder / f"{seed}.toml", bug is None, has_absent_keys)
+    twin.log.write_text(dialect.write(history))
     twin.reading.write_text(dialect.reading)
     return twin
 
@@ -404,6 +408,11 @@ def _missing_fields(twin, refusal):
 def true_answers(twin, *reasons):
     """Return the options of the answers that are true of the twin, each whole, as a user would copy it."""
     reading = tomlkit.loads(twin.reading.read_text())
+    if not twin.has_absent_keys:
+        reading["outcomes"] = {
+            field: {word: meaning for word, meaning in words.items() if meaning != "absent"}
+            for field, words in reading["outcomes"].items()
+        }
     answers = []
     for reason in reasons:
         answers += [answer for question in questions_in(reason) for answer in question]
