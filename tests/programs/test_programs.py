@@ -27,13 +27,22 @@ def case(row, *marks):
     return pytest.param(row, id=row.name, marks=marks)
 
 
+def first_seeds_of(row):
+    return row._replace(
+        name=f"{row.name}/first-seeds",
+        command=row.command.replace(WHOLE_SEARCH, FIRST_SEEDS),
+        verdict="UNKNOWN",
+        says="No violation in 20 runs, which are too few for a verdict",
+    )
+
+
 def cases():
     for row in read_rows():
         # An excuse or a known limit may show only in a later seed.
-        if row.verdict == "VALID" and WHOLE_SEARCH in row.command and not (row.excuse or row.limit):
-            shortened = row.command.replace(WHOLE_SEARCH, FIRST_SEEDS)
-            yield case(row._replace(name=f"{row.name}/first-seeds", command=shortened))
-            yield case(row._replace(on_push=False), pytest.mark.nightly(in_turn=True))
+        stays_whole = row.on_push or row.excuse or row.limit or row.says
+        if row.verdict == "VALID" and WHOLE_SEARCH in row.command and not stays_whole:
+            yield case(first_seeds_of(row))
+            yield case(row, pytest.mark.nightly(in_turn=True))
         else:
             yield case(row)
 
