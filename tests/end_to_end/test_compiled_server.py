@@ -122,7 +122,7 @@ def test_nights_say_new_still_failing_and_gone_and_a_commit_closes_the_finding(t
     write_server(repository.folder)
     service.commit()
     for _ in range(CLEAN_NIGHTS - 1):
-        assert ": not seen." in service.run("schedule").log
+        assert ": not seen in " in service.run("schedule").log
     assert ": gone." in service.run("schedule").log
 
     for finding in findings:

@@ -265,7 +265,7 @@ def test_a_known_real_finding_is_gone_after_its_fix_and_fails_the_night_when_it_
         desk.type("findings", "known", finding["id"], "--until", "2999-01-01")
     write_system(desk.folder, "file", DURABLE)
     for _ in range(CLEAN_NIGHTS - 1):
-        assert ": not seen. " in desk.type("findings", "replay", "--allow", ".", codes=[0, 2])
+        assert ": not seen in " in desk.type("findings", "replay", "--allow", ".", codes=[0, 2])
     printed = desk.type("campaign", "night.toml", "--allow", ".", codes=[0, 2])  # 2 on a starved machine
     assert re.search(r"Earlier findings: \d+ gone", " ".join(printed.split())), printed
     write_system(desk.folder, "file")

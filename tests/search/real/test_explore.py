@@ -258,10 +258,11 @@ def test_a_bug_that_shows_first_in_every_run_does_not_hide_another(tmp_path):
 @pytest.mark.cluster
 @pytest.mark.nightly
 def test_a_search_of_a_correct_server_says_what_it_covered(tmp_path):
-    options = ("--on=local", "--runs=8", "--jobs=2", "--setting=mode=sync")
+    options = ("--on=local", "--runs=8", "--jobs=2", "--setting=mode=sync", "--verbose")
     ended = splitbrain("explore", f"{TOY}:Fragile", *options, folder=tmp_path)
     assert ended.returncode == 0, ended.stdout + ended.stderr
-    assert "kinds of log line" in ended.stdout or "1 kind of log line" in ended.stdout
+    text = " ".join(ended.stdout.split())
+    assert "kinds of log line" in text or "1 kind of log line" in text
 
 
 def test_a_newly_satisfied_assertion_is_news_and_one_that_no_run_satisfied_is_listed(tmp_path):
