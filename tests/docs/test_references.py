@@ -51,6 +51,7 @@ def test_dir_shows_the_public_names(name):
     assert set(module.__all__) <= set(dir(module))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("folder", update.GENERATED, ids=lambda path: path.name)
 def test_a_reference_is_up_to_date(folder):
     stored = {page.name: page.read_text(encoding="utf-8") for page in folder.iterdir()}

@@ -154,6 +154,7 @@ def is_correct_without_deletes(seed):
     return all(op.f != "delete" and (op.f == "get" or op.outcome != "info") for op in short_history(seed))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("is_read_after", [True, False])
 @pytest.mark.parametrize("seeds", [range(12), pytest.param(range(12, 200), marks=pytest.mark.slow)])
 def test_no_true_answer_passes_a_log_in_which_a_delete_missed_a_value(seeds, is_read_after, tmp_path):

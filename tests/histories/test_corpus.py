@@ -16,6 +16,7 @@ def manifest(corpus):
     return json.loads((corpus / "manifest.json").read_text())
 
 
+@pytest.mark.costly
 def test_every_file_loads_by_detection_as_by_its_named_format(corpus, manifest):
     for entry in manifest:
         if entry.get("exit") == 64:
@@ -27,6 +28,7 @@ def test_every_file_loads_by_detection_as_by_its_named_format(corpus, manifest):
             assert list(read_history(corpus / entry["file"], format=named)) == list(history)
 
 
+@pytest.mark.costly
 def test_only_the_histories_with_a_key_field_are_keyed(corpus, manifest):
     for entry in manifest:
         if entry.get("exit") != 64:

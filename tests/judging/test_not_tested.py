@@ -73,6 +73,7 @@ def test_a_rate_of_which_no_second_reached_half_gets_a_remark(rate, is_told):
     assert ["no second had more than 12" in remark for remark in remarks] == [True] * is_told
 
 
+@pytest.mark.costly
 def test_a_run_that_passes_says_that_it_missed_its_rate(tmp_path):
     verdict = splitbrain.run(
         "kv", on="sim", faults="none", time_limit=1.5, rate=50_000, concurrency=2, seed=1, store=tmp_path

@@ -34,6 +34,7 @@ class Gets(Node):
     def serve_write(self, request, key, value): ...
 
 
+@pytest.mark.costly
 def test_a_run_names_the_handler_and_the_nearest_name(tmp_path):
     verdict = splitbrain.run(f"{__file__}:Misspelt", on="sim", faults=[], time_limit=1, store=tmp_path)
     remark = "No workload of misspelt calls Lists.serve_finalread; the nearest name is serve_final_read."

@@ -25,7 +25,7 @@ from splitbrain.backends.base import (
 )
 from splitbrain.backends.events import NodeExited, NodeNoted
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.costly]
 
 CUT = LinkPolicy(cut=True)
 ADDRESSES = {"n1": "10.0.0.1", "n2": "10.0.0.2"}

@@ -81,6 +81,7 @@ def test_each_function_that_is_declared_is_attempted_and_no_other(workload):
     assert min(counts.values()) > 800
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("workload", [RegisterWorkload(), KvWorkload()])
 def test_a_good_share_of_cas_applies_and_a_good_share_compares_unequal(workload):
     cas = [

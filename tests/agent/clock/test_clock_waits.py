@@ -62,6 +62,7 @@ def early(waits):
     return [name for name, each in waits.items() if int(each.communicate(timeout=60)[0]) < 0]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("offset", [HOUR, -HOUR])
 def test_during_a_jump(clock, start, offset):
     clock.set(1.0, offset, time.monotonic_ns())
@@ -80,6 +81,7 @@ def test_a_fast_clock_reaches_a_deadline_sooner(clock, start):
     assert early(start(WAITS + TIMERS, f"{HOUR}000")) == []
 
 
+@pytest.mark.costly
 def test_a_clock_that_slows_down_during_a_wait_makes_it_longer(clock, start):
     waits = start(WAITS, "400")
     clock.set(0.5, 0.0, time.monotonic_ns())

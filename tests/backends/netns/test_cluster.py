@@ -64,6 +64,7 @@ def wait_for_link(cluster, source, destination):
         assert cluster.now() < deadline
 
 
+@pytest.mark.costly
 def test_faults_on_links_cut_one_direction_add_up_and_end(cluster):
     wait_for_link(cluster, "n1", "n2")
     do(cluster, SetLinks("first", {("n1", "n2"): LinkPolicy(cut=True)}))

@@ -83,6 +83,7 @@ def test_a_search_that_meets_a_loop_stops_and_names_the_seed(system):
     assert "Seed 4: A step of n" in reason
 
 
+@pytest.mark.costly
 def test_the_time_limit_holds_when_every_step_is_slow(system, monkeypatch):
     monkeypatch.setenv(watchdog.VARIABLE, "600")
     monkeypatch.setattr(campaigns, "PILOT_SECONDS", 0)

@@ -131,6 +131,7 @@ def with_stale_readers(seed, *, lists):
     return lines
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("draw", "lists"), [(lines_of, True), (lines_of, False), (with_stale_readers, True)])
 @pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 300), marks=pytest.mark.slow)])
 def test_at_every_level_the_blamed_transaction_is_one_on_which_the_proof_rests(seeds, draw, lists):

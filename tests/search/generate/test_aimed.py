@@ -86,6 +86,7 @@ def test_a_role_of_three_is_also_tried_with_five_unless_its_size_is_given():
     assert acceptors(changed(paxos(), settings={"quorum": 2})) == {3}
 
 
+@pytest.mark.costly
 def test_a_state_is_late_if_no_run_of_the_first_half_reached_it():
     extent = Extent()
     for run, nodes, states in [(4, 5, "ab"), (1, 3, "a"), (3, 3, "c"), (2, 3, "b")]:

@@ -128,6 +128,7 @@ def test_each_request_gets_its_own_reply_and_no_sooner(name, size):
     assert (reader.unreadable, reader.unfinished_bytes) == ("", 0)
 
 
+@pytest.mark.costly
 @given(st.sampled_from(list(EXCHANGES)), st.integers(0, 9), st.integers(0, 60), st.binary(max_size=9))
 def test_a_damaged_exchange_raises_nothing(name, write, position, inserted):
     exchange = list(EXCHANGES[name])

@@ -126,6 +126,7 @@ def test_a_program_that_prints_no_answer_or_ends_has_crashed(program, code, told
     assert ("Traceback" in crash.evidence["log"]) == (code == "{}['x']")
 
 
+@pytest.mark.costly
 def test_a_program_that_does_not_answer_is_named_with_the_event_and_killed(program, monkeypatch, tmp_path):
     monkeypatch.setenv(watchdog.VARIABLE, "1")
     hangs = at_a_request("import os, time; open('pid', 'w').write(str(os.getpid())); time.sleep(999)")

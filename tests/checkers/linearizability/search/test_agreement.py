@@ -86,6 +86,7 @@ _event = st.tuples(
 )
 
 
+@pytest.mark.costly
 @settings(max_examples=150, deadline=None, derandomize=True)
 @given(st.lists(_event, min_size=2, max_size=14))
 def test_arbitrary_results_are_judged_as_brute_force_judges_them(small, events):
