@@ -51,6 +51,16 @@ def possible_states(data_type, calls, start, moment, *, with_open):
     return found
 
 
+def changed_by_open_calls(data_type, calls, states, moment):
+    """Return some states, and all into which the calls that were open at a position can change them."""
+    still_open = [call for call in calls if call.returned > moment]
+    return {
+        after
+        for state in states
+        for after in possible_states(data_type, still_open, state, moment, with_open=True)
+    }
+
+
 def steps_of(name, seed):
     """Yield each step that names its states: its words, whether it is qualified, and whether it is true."""
     data_type = TYPES[name]
@@ -69,6 +79,8 @@ def steps_of(name, seed):
             possible = possible_states(
                 data_type, others, data_type.initial, subject.returned, with_open=with_open
             )
+            if step["unless"]:
+                said = changed_by_open_calls(data_type, others, said, subject.returned)
             yield step[0], bool(step["unless"]), possible <= said
 
 
@@ -85,3 +97,11 @@ def test_each_step_names_all_states_that_were_possible(seeds):
     assert not false, "\n".join([str(met), *false])
     assert met[True]
     assert met[False]
+
+
+@pytest.mark.parametrize(
+    ("name", "seed"), [("cas-register, unique values", 48200055), ("cas-register", 48202535)]
+)
+def test_an_open_call_may_change_a_named_state_before_a_cas_compares_unequal(name, seed):
+    """Such a cas returns last, but leaves whatever the open call had made of the state."""
+    assert {(is_qualified, is_true) for _, is_qualified, is_true in steps_of(name, seed)} == {(True, True)}
