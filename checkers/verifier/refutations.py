@@ -83,15 +83,13 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
     )
     # Leaving an operation out is a claim too, so it is derived here and not taken from the certificate.
     named = {entry.operation.invoke for entry in remaining}
-    dropped = [
+    # An operation that failed is never translated, since a value that the model refuses may be why it failed.
+    in_window = [
         operation
         for operation in operations
-        if not (
-            operation.invoke in named
-            or semantics.void(operation)
-            or window.forgets(task(semantics, operation))
-        )
+        if not (semantics.void(operation) or window.forgets(task(semantics, operation)))
     ]
+    dropped = [operation for operation in in_window if operation.invoke not in named]
     # Whole holds of a lock may go only if nothing else was relaxed: the proof needs the others as they were.
     drops_whole_holds = _are_as_recorded(semantics, remaining, window) and whole_holds(
         semantics, operations, {operation.invoke for operation in dropped}, window.future
@@ -100,9 +98,6 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
         check_dropped(semantics, dropped, remaining, held, budget)
         if any(moves_values(step) for operation in dropped for step in semantics.steps(operation)):
             kept = [(entry.operation, step) for entry in remaining for step in entry.steps]
-            in_window = [
-                operation for operation in operations if not window.forgets(task(semantics, operation))
-            ]
             held = check_values_dropped(semantics, dropped, kept, operations, in_window, held=held)
     where = f" on key {shown}" if semantics.keyed else ""
     has = "has" if len(tasks) == 1 else "have"

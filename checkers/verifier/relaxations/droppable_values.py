@@ -76,7 +76,7 @@ def check_values_dropped(
     """Check that a certificate may leave out the `dropped` operations of a queue or stack.
 
     Returns the initial contents `held` without the values of those operations. `everything` has all
-    operations on the key, and `lasting` those within the certificate's part of the history.
+    operations on the key, and `lasting` those within the certificate's part of the history that did not fail.
 
     Raises:
         RejectedError: a kept operation is about one of those values, or a dropped removal of unknown
@@ -131,8 +131,7 @@ def _left_over(
                 elif step.kind.startswith("take-"):
                     left[step.found] -= 1
     for operation in lasting:
-        steps = () if semantics.void(operation) else semantics.steps(operation)
-        put.update(step.left for step in steps if step.kind == "put")
+        put.update(step.left for step in semantics.steps(operation) if step.kind == "put")
     return {value for value in put if left[value] > 0}
 
 
