@@ -10,13 +10,14 @@ The usual verdicts of `splitbrain run` with PostgreSQL 15.18:
         invalid: `lost update`
     run postgresql --workload predicates --faults kill --time-limit 6
         valid
-    run postgresql --workload set --faults power-cut --time-limit 15
+    run postgresql --workload set --faults power-cut --spare postmaster.pid --time-limit 15
         valid
     run postgresql --workload set --setting synchronous_commit=off --faults power-cut --time-limit 15
         invalid: `lost-write`
 
-The runs with power cuts can also end as a CRASH. If the power fails just as PostgreSQL starts, its file
-`postmaster.pid` can be left empty. It then refuses to start until someone deletes that file.
+Runs with power cuts often end as a CRASH. If the power fails just as PostgreSQL starts, its file
+`postmaster.pid` can be left empty. It then refuses to start until someone deletes that file. With
+`--spare postmaster.pid`, that happens only if the power fails before the file is written.
 
 The setting `isolation` chooses the level at which transactions run. They are checked for serializability
 whatever you choose, which is why the weaker levels fail above. To check for another level, add
