@@ -184,7 +184,9 @@ def test_a_read_of_null_says_nothing_about_the_total_if_such_reads_are_allowed()
     assert decided(history, MODELS["bank-total"], initial=1, nil_reads="any") is True
 
 
-@pytest.mark.parametrize(("name", "refused"), [("priority-queue", "x"), ("fifo-queue", None), ("stack", None)])
+@pytest.mark.parametrize(
+    ("name", "refused"), [("priority-queue", "x"), ("fifo-queue", None), ("stack", None)]
+)
 def test_an_insert_that_failed_for_its_value_does_not_spoil_a_proof(name, refused):
     model = MODELS[name]
     calls = [(model.put, refused, "fail", refused), (model.put, 1, "ok", 1), (model.take, None, "ok", 2)]
