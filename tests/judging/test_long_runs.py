@@ -44,7 +44,8 @@ def test_tonights_system_passes_ten_minutes_on_processes(splitbrain, night):
 @pytest.mark.nightly
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_each_system_passes_a_simulated_half_hour(splitbrain, night, system):
-    ended = splitbrain("run", system, "--on", "sim", "--time-limit", "30m", "--rate", 5, "--seed", night)
+    """At a lower rate, all writes of two seconds can go to paused nodes, and the run is then UNKNOWN."""
+    ended = splitbrain("run", system, "--on", "sim", "--time-limit", "30m", "--rate", 10, "--seed", night)
     assert ended.code == 0, f"seed {night}: {ended.verdict['reason']}"
 
 
