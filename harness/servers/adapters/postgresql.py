@@ -12,7 +12,7 @@ The usual verdicts of `splitbrain run` with PostgreSQL 15.18:
         valid
     run postgresql --workload set --faults power-cut --spare postmaster.pid --time-limit 15
         valid
-    run postgresql --workload set --setting synchronous_commit=off --faults power-cut --time-limit 15
+    run postgresql --workload set --setting synchronous_commit=off --faults power-cut --spare postmaster.pid
         invalid: `lost-write`
 
 Runs with power cuts often end as a CRASH. If the power fails just as PostgreSQL starts, its file
