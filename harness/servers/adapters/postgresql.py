@@ -17,7 +17,7 @@ The usual verdicts of `splitbrain run` with PostgreSQL 15.18:
 
 Runs with power cuts often end as a CRASH. If the power fails just as PostgreSQL starts, its file
 `postmaster.pid` can be left empty. It then refuses to start until someone deletes that file. With
-`--spare postmaster.pid`, that happens only if the power fails before the file is written.
+`--spare postmaster.pid`, a power cut keeps what was written to it.
 
 The setting `isolation` chooses the level at which transactions run. They are checked for serializability
 whatever you choose, which is why the weaker levels fail above. To check for another level, add
