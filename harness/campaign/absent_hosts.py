@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
-from ..support.typed_json import from_json, load_json, replace_file, to_json
+from ..support.files import replace_file
+from ..support.typed_json import from_json, load_json, to_json
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping

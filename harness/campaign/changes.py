@@ -21,7 +21,8 @@ from ..plugins.allowed_code import code_files
 from ..plugins.revisions import commits_since, revision_of
 from ..plugins.source_files import is_ours, roots_of, source_of
 from ..report.code_changes import changes_file
-from ..support.typed_json import load_json, replace_file
+from ..support.files import replace_file
+from ..support.typed_json import load_json
 from .record import SUMMARY, Commits
 
 if TYPE_CHECKING:

@@ -21,8 +21,9 @@ from ..report.run_page import write_report
 from ..runner.signals import interrupts
 from ..search.real.shrink_run import MAX_REAL_SHRINKS, is_worth_shrinking
 from ..store.directory import RunDirectory
+from ..support.files import replace_file
 from ..support.subcommand import Subcommand
-from ..support.typed_json import from_json, replace_file
+from ..support.typed_json import from_json
 from ..web.in_store import write_pages
 from .baseline import keep_baseline
 from .record import SUMMARY, write_record

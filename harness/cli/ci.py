@@ -19,7 +19,7 @@ from ..errors import UsageError
 from ..plugins import registry
 from ..servers.endpoints import refuse_secrets
 from ..spec.options import with_settings
-from ..support.typed_json import replace_file
+from ..support.files import replace_file
 from .campaign import campaign
 from .explore import explore
 from .options import FILE, SECONDS, emit, time_option

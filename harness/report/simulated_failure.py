@@ -16,7 +16,7 @@ from ..replay.replay import record, repeat
 from ..replay.simulated_run import keep_case
 from ..store.directory import place_run
 from ..store.recognise import REPLAY, RUN_SUFFIX
-from ..support.typed_json import replace_file
+from ..support.files import replace_file
 from ..verdict import conclude
 from .cause import cause_to_json, render_cause
 from .cause_page import render_cause_page

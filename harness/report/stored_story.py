@@ -10,7 +10,8 @@ from msgspec import Struct
 
 from ..errors import UsageError
 from ..findings.replay_runs import run_of_replay
-from ..support.typed_json import from_json, load_json, replace_file, to_json
+from ..support.files import replace_file
+from ..support.typed_json import from_json, load_json, to_json
 
 if TYPE_CHECKING:
     from pathlib import Path

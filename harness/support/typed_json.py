@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 import msgspec
 
 from .. import limits
-from ..errors import UsageError, writing
+from ..errors import UsageError
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -89,19 +89,6 @@ def from_json(kind: type[T], document: Any, what: str) -> T:
 
 def to_json(value: Any) -> Any:
     return msgspec.to_builtins(value)
-
-
-def replace_file(path: Path, content: str | bytes, what: str = "") -> None:
-    """Write a file and its folders, so that a reader or a crash sees the old content or all of the new.
-
-    Raises:
-        UsageError: it can't be written; `what` names it in the sentence.
-    """
-    with writing(f"{what} {path}".lstrip()):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        new = path.with_name(f"{path.name}.new")
-        new.write_bytes(content.encode() if isinstance(content, str) else content)
-        new.replace(path)
 
 
 def load_text(path: Path, what: str, limit: Limit = limits.SETTINGS) -> str:

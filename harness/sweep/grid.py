@@ -12,7 +12,8 @@ from ..errors import UsageError
 from ..faults.plan import Trigger
 from ..faults.trials import FIRST_TWO_NODES, MessageFault, NodePair
 from ..store.directory import is_run
-from ..support.typed_json import from_json, load_json, replace_file
+from ..support.files import replace_file
+from ..support.typed_json import from_json, load_json
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

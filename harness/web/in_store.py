@@ -22,7 +22,7 @@ from ..errors import UsageError
 from ..findings.catalog import SMALLEST
 from ..report.campaign_page import render_campaign_page
 from ..report.run_page import REPORT
-from ..support.typed_json import replace_file
+from ..support.files import replace_file
 from .run_links import rewrite_links
 from .site import Site
 
