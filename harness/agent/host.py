@@ -1,6 +1,7 @@
 """The agent of a remote host: a supervisor with port reservation, a lease and file transfer.
 
-    {"reserve": {nodes, ports: [first, last]}} -> {"reserved": {node: [client port, peer port]}}
+    {"reserve": {nodes, ports: [first, last]}} -> {"addresses": [...]}, which are all that this host has, and
+                                                  {"reserved": {node: [client port, peer port]}}
                                                   or {"unfit": {"step": "ports", "why": text}}
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
     {"measure": {sent}}                        -> {"measured": {sent, load}}
@@ -35,6 +36,7 @@ from .guard import Guard
 from .leftovers import CLOSED, clean, end
 from .load import measure_load
 from .log_times import LOG_TIMES
+from .network.aliases import own_addresses
 from .network.host_links import EVERYWHERE
 from .node_data import compressed, copy_data, data_files
 from .supervisor import Supervisor, raise_open_file_limit
@@ -117,6 +119,7 @@ class HostAgent(Supervisor):
                     holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                     self._reserved.append(holder)
                     numbers.append(number)
+        self.pipe.write({"addresses": own_addresses()})
         self.pipe.write({"reserved": reserved})
 
     def _open(self, fields: Mapping[str, Any]) -> None:

@@ -8,5 +8,5 @@ sets those through the interface in `links.py`, which has one implementation for
     server_links.py       unmodified servers: firewall.py, and packet_queue.py for delay.py, tcp_strikes.py
                           and the sweep's tap.py
 
-`removed_rules.py` notices rules that something else has removed.
+`aliases.py` finds a host's other addresses. `removed_rules.py` notices rules that something else has removed.
 """

@@ -33,6 +33,7 @@ RULES = "firewall rules"
 
 MILLION = 1_000_000
 IP_HEADER_BYTES = 20
+IPV6_HEADER_BYTES = 40
 
 
 class Rule(NamedTuple):
@@ -48,19 +49,23 @@ class Rule(NamedTuple):
     counter: str | None = None
     """By default, drops count as "dropped", or as "lost" if by chance. "" counts nothing."""
     leaving: bool = False
-    protocol: Literal["tcp", "udp"] = "tcp"
-    """The protocol to which `port` refers."""
+    protocol: Literal["tcp", "udp", "icmpv6"] = "tcp"
+    """The protocol to which `port` refers. A rule for "icmpv6" matches that, without a port."""
     header_words: int | None = None
     """Match only TCP segments without data whose header has this length."""
 
     @property
     def ipv6(self) -> bool:
-        return ":" in (self.peer or "")
+        return ":" in (self.peer or "") or self.protocol == "icmpv6"
 
     @property
     def counted_as(self) -> str:
         usual = "" if self.action != "drop" else "lost" if self.loss < 1 else "dropped"
         return usual if self.counter is None else self.counter
+
+
+NEIGHBOUR_DISCOVERY = Rule(None, action="accept", protocol="icmpv6")
+"""Lets hosts find each other under IPv6, as ARP does under IPv4. Otherwise a sender would notice the cut."""
 
 
 def sparing_ssh() -> list[Rule]:
@@ -147,8 +152,12 @@ class Nftables(Firewall):
             words.append(f"{'ip6' if rule.ipv6 else 'ip'} {address} {rule.peer}")
         if rule.port is not None:
             words.append(f"{rule.protocol} {port} {rule.port}")
+        if rule.protocol == "icmpv6":
+            words.append("meta l4proto 58")  # by its number, since a host may lack /etc/protocols
         if rule.header_words is not None:
-            words.append(f"tcp doff {rule.header_words} ip length {IP_HEADER_BYTES + 4 * rule.header_words}")
+            size = 4 * rule.header_words
+            length = f"ip6 length {size}" if rule.ipv6 else f"ip length {IP_HEADER_BYTES + size}"
+            words.append(f"tcp doff {rule.header_words} {length}")
         if rule.loss < 1:
             words.append(f"numgen random mod {MILLION} < {round(rule.loss * MILLION)}")
         if rule.counted_as:
@@ -183,6 +192,7 @@ class Iptables(Firewall):
     def replace(self, rules: Sequence[Rule]) -> None:
         saved = self._saved()
         before = self._counts_in(saved)
+        families = {False, *(rule.ipv6 for rule in rules)}
         for command, ipv6 in (("iptables", False), ("ip6tables", True)):
             had = self._installed.get(command, {})
             hooked = {leaving for leaving in had if self._is_hooked(leaving, saved[command])}
@@ -192,7 +202,8 @@ class Iptables(Firewall):
                     self.on_loss(RULES)
             chains: dict[bool, list[Rule]] = {leaving: [] for leaving in had}
             for rule in rules:
-                if rule.ipv6 == ipv6:
+                is_for_any_address = rule.peer is None and not rule.ipv6
+                if rule.ipv6 == ipv6 or (is_for_any_address and ipv6 in families):
                     chains.setdefault(rule.leaving, []).append(rule)
             if chains and not had:
                 self._plan_to_delete_new_table("ip6" if ipv6 else "ip")
@@ -232,9 +243,12 @@ class Iptables(Firewall):
             words.append(f"{address} {rule.peer}")
         if rule.port is not None:
             words.append(f"-p {rule.protocol} {port} {rule.port}")
+        if rule.protocol == "icmpv6":
+            words.append("-p 58")
         if rule.header_words is not None:
-            words.append(f"-p tcp -m length --length {IP_HEADER_BYTES + 4 * rule.header_words}")
-            words.append(f"-m u32 --u32 {IP_HEADER_BYTES + 12}>>28={rule.header_words}")
+            header = IPV6_HEADER_BYTES if rule.ipv6 else IP_HEADER_BYTES
+            words.append(f"-p tcp -m length --length {header + 4 * rule.header_words}")
+            words.append(f"-m u32 --u32 {header + 12}>>28={rule.header_words}")
         if rule.loss < 1:
             words.append(f"-m statistic --mode random --probability {rule.loss:.6f}")
         # With bypass, a rule that outlives the queue's process lets everything through.

@@ -26,14 +26,22 @@ from splitbrain.systems.external import OWN_SOCKETS
 from ..commands import UndoJournal
 from ..devices import NEED_DISKS
 from ..privileges import is_privileged
-from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for, sparing_ssh
+from .firewall import (
+    NEIGHBOUR_DISCOVERY,
+    Firewall,
+    Rule,
+    check_source_address,
+    find_firewall,
+    name_for,
+    sparing_ssh,
+)
 from .link_policy import LINK_CAPABILITIES, LinkPolicy, combine
 from .links import Links, ProxiedLinks
 from .removed_rules import RemovedRules
 from .traffic_control import Shape, TrafficControl
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
     from pathlib import Path
 
 
@@ -45,7 +53,7 @@ class RealLinks(Links):
 
     `addresses` maps each node of the cluster to its host address, client port and peer port. `here` names the
     nodes of this host, and `folder` holds the run's undo journal. `proxied(elsewhere)` creates proxies to the
-    nodes of other hosts.
+    nodes of other hosts. `aliases` has the other addresses of each host, by its main one.
     """
 
     def __init__(
@@ -54,7 +62,9 @@ class RealLinks(Links):
         here: Collection[str],
         folder: Path,
         proxied: Callable[[Mapping[str, tuple[str, int]]], ProxiedLinks],
+        aliases: Mapping[str, Sequence[str]] | None = None,
     ) -> None:
+        self._aliases = aliases or {}
         self._addresses = addresses
         self._here = here
         self._name = name_for(folder)
@@ -144,6 +154,12 @@ class RealLinks(Links):
             evidence["packets"] = self._firewall.counts()[self._counters[fault]]
         return evidence
 
+    def _matches(self, host: str, port: int) -> list[Rule]:
+        """Return rules that match what a node of `host` sends to the node that has `port` here."""
+        if not self._every_port:
+            return [Rule(host, port)]
+        return [Rule(address) for address in (host, *self._aliases.get(host, ()))]
+
     def _apply(self) -> None:
         rules = []
         shapes = []
@@ -151,14 +167,16 @@ class RealLinks(Links):
             policy = combine(policies.values())
             (host, _, _), (peer, _, port) = self._addresses[source], self._addresses[destination]
             if destination in self._here and source in self._alone and (policy.cut or policy.loss):
-                match = Rule(host, None if self._every_port else port)
+                matches = self._matches(host, port)
                 for fault in (fault for fault, own in policies.items() if own.cut or own.loss):
                     counter = self._counters.setdefault(fault, f"fault{len(self._counters)}")
-                    rules.append(match._replace(action="count", counter=counter))
-                rules.append(match._replace(loss=1.0 if policy.cut else policy.loss))
+                    rules += [match._replace(action="count", counter=counter) for match in matches]
+                rules += [match._replace(loss=1.0 if policy.cut else policy.loss) for match in matches]
             slow = policy.delay or policy.jitter or policy.duplicate or policy.rate
             if self._proxies is None and source in self._here and slow:
                 shapes.append(Shape(peer, port, policy.delay, policy.jitter, policy.duplicate, policy.rate))
+        if any(rule.ipv6 for rule in rules):
+            rules.insert(0, NEIGHBOUR_DISCOVERY)
         if rules and self._every_port:
             rules = [*sparing_ssh(), *rules]
         if rules and self._firewall is None:

@@ -17,7 +17,15 @@ from typing import TYPE_CHECKING, Any
 from ..commands import UndoJournal
 from ..lacking import LackError
 from .delay import DelayedLink
-from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for, sparing_ssh
+from .firewall import (
+    NEIGHBOUR_DISCOVERY,
+    Firewall,
+    Rule,
+    check_source_address,
+    find_firewall,
+    name_for,
+    sparing_ssh,
+)
 from .host_links import EVERYWHERE
 from .link_policy import CLIENTS, LINK_CAPABILITIES, NEED_THE_QUEUE, NO_POLICY, LinkPolicy, combine
 from .links import Links
@@ -29,7 +37,7 @@ from .tcp import RawSocket
 from .tcp_strikes import TcpStrikes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from ..event_loop import Loop
@@ -39,12 +47,21 @@ TCP_HEADER_WORDS = range(5, 16)
 
 
 class ServerLinks(Links):
-    """The links of an agent's one node. `addresses` has each node's address, server port and probe port."""
+    """The links of an agent's one node. `addresses` has each node's address, server port and probe port.
+
+    `aliases` has the other addresses of each host, by its main one. Cuts and losses apply to them too.
+    """
 
     def __init__(
-        self, addresses: Mapping[str, tuple[str, int, int]], node: str, folder: Path, loop: Loop
+        self,
+        addresses: Mapping[str, tuple[str, int, int]],
+        node: str,
+        folder: Path,
+        loop: Loop,
+        aliases: Mapping[str, Sequence[str]] | None = None,
     ) -> None:
         self._addresses = addresses
+        self._aliases = aliases or {}
         self._peers = {host: peer for peer, (host, _, _) in reversed([*addresses.items()])}
         self._neighbours = [peer for peer in addresses if addresses[peer][0] == addresses[node][0]]
         """All nodes of this host."""
@@ -182,7 +199,7 @@ class ServerLinks(Links):
 
     def _apply(self) -> None:
         assert self._firewall is not None
-        self._firewall.replace(list(self._rules(self._dropping)))
+        self._firewall.replace(list(self._rules(self._dropping, self._aliases)))
         if self._queue is not None:
             for peer, link in self._delayed.items():
                 link.policy = self._policy((peer, self._node))
@@ -191,13 +208,22 @@ class ServerLinks(Links):
             if was_queueing or self._is_queueing:  # or it would only hold up a cut
                 self._queue.firewall.replace(rules)
 
-    def _rules(self, of_link: Callable[[tuple[str, str], Rule], Iterable[Rule]]) -> Iterator[Rule]:
+    def _rules(
+        self,
+        of_link: Callable[[tuple[str, str], Rule], Iterable[Rule]],
+        aliases: Mapping[str, Sequence[str]] | None = None,
+    ) -> Iterator[Rule]:
         """Yield the firewall rules for all links of this node, to peers and to clients.
 
         `of_link` returns the rules for one link, given that link and a rule that matches its packets.
         """
         yield from sparing_ssh()
-        for host, peer in self._peers.items():
+        peers = dict(self._peers)
+        for host, others in (aliases or {}).items():
+            peers |= dict.fromkeys(others, self._peers[host])
+        if any(":" in host for host in peers):
+            yield NEIGHBOUR_DISCOVERY
+        for host, peer in peers.items():
             if self._node == self._neighbours[0]:
                 yield from of_link((peer, self._node), Rule(host))
                 yield from of_link((self._node, peer), Rule(host, leaving=True))
@@ -219,8 +245,10 @@ class ServerLinks(Links):
                 yield probes._replace(action="accept")
         if policy.cut and not self._policy(link[::-1]).cut:
             yield from (match._replace(action="accept", header_words=words) for words in TCP_HEADER_WORDS)
+        is_alias = match.peer is not None and match.peer not in self._peers
         for fault, links in self._faults.items():
-            if link in links:
+            # Packets from an alias are not delayed, so they are no evidence for a delay.
+            if link in links and (not is_alias or links[link].cut or links[link].loss):
                 yield match._replace(action="count", counter=f"{self._counters[fault]}_{_packets_of(link)}")
         yield from (drop._replace(counter="dropped" if policy.cut else "lost") for drop in drops)
 

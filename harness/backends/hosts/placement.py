@@ -27,6 +27,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.systems.contract import SECOND
 
 from ...agent.load import Load
+from ...agent.network.aliases import aliases_among
 from ...agent.time_limits import LEASES_TO_DEPLOY, stretched
 from ..events import Aborted, HostClock, HostLost
 from ..parts import Placement
@@ -88,6 +89,8 @@ class Hosts(Placement):
         self._identities = HostIdentities()
         self._ports: dict[str, tuple[int, int]] = {}
         """By node, the ports that its agent has reserved: for clients, and for peers."""
+        self._all_addresses: dict[str, list[str]] = {}
+        """All addresses of each host, by its main one."""
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
         """Each host's answers to the renewals of its lease. Each includes a reading of the host's clocks."""
         self._closing: set[str] = set()
@@ -149,7 +152,7 @@ class Hosts(Placement):
             client, peer = self._ports[node]
             # A server has a port of its own for clients, and needs the second one for probes.
             self.addresses[node] = (self.address(self.homes[node]), launch.get("port", client), peer)
-        return {"addresses": self.addresses}
+        return {"addresses": self.addresses, "aliases": aliases_among(self._all_addresses)}
 
     def _upload_supplies(self, supplier: Supplier, logins: Logins) -> None:
         """Upload the files and packages that servers need, unless a host has failed.
@@ -260,6 +263,8 @@ class Hosts(Placement):
         match kind:
             case "host":
                 self._admit_agent(host, fields["identity"])
+            case "addresses":
+                self._all_addresses[self.address(host)] = fields
             case "reserved":
                 self._ports.update(fields)
             case "deploying":
