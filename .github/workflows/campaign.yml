@@ -67,6 +67,8 @@ jobs:
           tar -czSf splitbrain-results.tar.gz --ignore-failed-read splitbrain-runs splitbrain-pages splitbrain.xml
       - uses: actions/upload-artifact@v7
         if: ${{ always() }}
+        continue-on-error: true
         with:
           name: splitbrain
           path: splitbrain-results.tar.gz
+          retention-days: 7

@@ -12,8 +12,8 @@ seeds begin at the job's number times a million. What a job installs, by system:
                             nothing; `ci` warns, and you add `--setup`; if the adapter has a build
                             command, that need only install the compiler
 
-The job has your version of Python, or the one that the wheel of `--install` was built for. `ci` warns of a
-wheel that is not for Linux on x86-64.
+The job has your version of Python, but at most 3.14, or the one that the wheel of `--install` was built for.
+`ci` warns of a wheel that is not for Linux on x86-64. The job's artifact expires after a week.
 
 splitbrain is not on PyPI. With `--install splitbrain`, the job installs only from the index that the secret
 or variable `PIP_INDEX_URL` names, and fails without one.

@@ -46,6 +46,10 @@ _PRUNE_AND_EXPORT = (
 SINCE = f'--since "${{{BEGAN}:-1d}}"'
 EXCUSE = f"splitbrain findings excuse $? --store {STORE} {SINCE}"
 """Follows a test that failed, so that known findings fail no job."""
+ARTIFACT_DAYS = 7
+"""Each night's artifact has the whole store, so the newest few are enough, and more would fill the quota."""
+NEWEST_PYTHON = 14
+"""The newest Python 3 for which all that splitbrain depends on has wheels on Debian 12."""
 SSH_KEY, KNOWN_HOSTS = "SPLITBRAIN_SSH_KEY", "SPLITBRAIN_KNOWN_HOSTS"
 """The secrets with which a job logs in to SSH hosts."""
 NIGHT_SECONDS = 1800.0
@@ -114,17 +118,26 @@ class Job:
         return not self.from_index and not re.search(r"://|^git\+", self.install)
 
     @property
+    def copied(self) -> str:
+        """What a container needs of the current folder: nothing, only a wheel, or "." for all of it."""
+        if self.setup or not self.from_folder:
+            return "." if self.setup else ""
+        wheel = self.install.partition("[")[0]
+        return wheel if re.fullmatch(r"[\w./+-]+\.whl", wheel) else "."
+
+    @property
     def python(self) -> str:
-        """The user's version of Python, or that of a wheel with compiled code, which needs its own."""
+        """The user's Python up to `NEWEST_PYTHON`, or that of a compiled wheel, which needs its own."""
         tags = WHEEL_TAGS.search(self.install)
         if tags and (version := re.match(r"cp3(\d+)", tags["python"])):
             return f"3.{version[1]}"
-        return PYTHON
+        return f"3.{NEWEST_PYTHON}" if _is_too_new(PYTHON) else PYTHON
 
     @property
     def image(self) -> str:
         """It has git and a C compiler, which slim images lack, and the Debian packages that adapters name."""
-        return f"python:{self.python}-bookworm"
+        # For a newer Python, orjson's wheels need the C library of Debian 13.
+        return f"python:{self.python}-{'trixie' if _is_too_new(self.python) else 'bookworm'}"
 
     @property
     def cache_key(self) -> str:
@@ -221,16 +234,7 @@ class Job:
         limit, advice = TIME_LIMITS.get(service, (math.inf, ""))
         if self.minutes > limit:
             yield f"The job may take {self.minutes} minutes, and {advice.format(limit)}"
-        if self.from_index:
-            yield f"splitbrain is not on PyPI, so the job fails unless {INDEX} names an index of your own."
-        tags = WHEEL_TAGS.search(self.install)
-        if tags and (
-            tags["abi"].endswith("t") or not any(map(JOB_PLATFORM.fullmatch, tags["platform"].split(".")))
-        ):
-            yield (
-                f"The wheel is for {tags['abi']} on {tags['platform']}, and the job has the usual Python on "
-                "Debian for x86-64; give --install a wheel for that, or a folder or git URL."
-            )
+        yield from self._warnings_on_installing()
         if self.needs.endpoints:
             urls = " and ".join(self.needs.endpoints)
             yield f"The job has to reach {urls}; give it any password as the secret {PASSWORD}."
@@ -248,6 +252,20 @@ class Job:
         for path in (*(each.system for each in self.systems), self.install):
             if path.startswith(("/", "~", "../", "file:")):
                 yield f"{path} is outside this folder, so a job may not have it."
+
+    def _warnings_on_installing(self) -> Iterator[str]:
+        if _is_too_new(PYTHON) and self.python != PYTHON:
+            yield f"The job has Python {self.python}, since some libraries have no wheels for {PYTHON} there."
+        if self.from_index:
+            yield f"splitbrain is not on PyPI, so the job fails unless {INDEX} names an index of your own."
+        tags = WHEEL_TAGS.search(self.install)
+        if tags and (
+            tags["abi"].endswith("t") or not any(map(JOB_PLATFORM.fullmatch, tags["platform"].split(".")))
+        ):
+            yield (
+                f"The wheel is for {tags['abi']} on {tags['platform']}, and the job has the usual Python on "
+                "Debian for x86-64; give --install a wheel for that, or a folder or git URL."
+            )
 
 
 class CampaignJob(Job):
@@ -282,6 +300,10 @@ class CampaignJob(Job):
         yield from super().warnings(service)
         if service == "gitlab":
             yield "The job runs only on a schedule or by hand; add a pipeline schedule to your project."
+
+
+def _is_too_new(python: str) -> bool:
+    return int(python.partition(".")[2]) > NEWEST_PYTHON
 
 
 def from_here(name: str) -> str:

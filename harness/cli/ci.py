@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..backends.capabilities import FOREIGN, SSH, can
+from ..ci import context
 from ..ci.campaigns import is_plan, needs_of_plan
 from ..ci.jobs import NIGHT_SECONDS, CampaignJob, Job, Tested, from_here
 from ..ci.needs import Needs, installed_from, needs_of, needs_of_all, refusal, search_options
@@ -20,6 +21,7 @@ from ..plugins import registry
 from ..servers.endpoints import refuse_secrets
 from ..spec.options import with_settings
 from ..support.files import replace_file
+from ..support.private_files import with_reasons
 from .campaign import campaign
 from .explore import explore
 from .options import FILE, SECONDS, emit, time_option
@@ -128,10 +130,27 @@ def ci(
             )
         replace_file(target, text)
     emit(text.rstrip("\n") if str(output) == "-" else str(target))
+    if provider == "container" and (job.copied == "." or str(output) != "-"):
+        _write_ignore_file(target, job, is_printed=str(output) == "-")
     for warning in job.warnings(provider):
         click.echo(warning, err=True)
     if provider != "container":
         _warn_of_refusals(asked, seconds, needed)
+
+
+def _write_ignore_file(container_file: Path, job: Job, *, is_printed: bool) -> None:
+    """Keep private files out of a container's context. An ignore file that exists is the user's."""
+    file = Path(f"{container_file}{context.SUFFIX}")
+    if file.exists():
+        return
+    text, left_out = context.ignore_file(job.install)
+    replace_file(file, text)
+    if is_printed:
+        click.echo(f"Wrote {file}, which works only if the container's file is {container_file}.", err=True)
+    if left_out:
+        click.echo(
+            f"Left out of the image: {with_reasons(left_out)}. {file} says how to add a file.", err=True
+        )
 
 
 def _warn_of_refusals(

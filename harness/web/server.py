@@ -3,11 +3,16 @@
 The standard library's server is enough for a team. For more, put the exported files behind a real server.
 Browsers keep idle connections open, so each has a thread, but pages are rendered one at a time. To prevent
 DNS rebinding, a request on loopback must have a loopback Host header.
+
+Every user of the machine can connect, so each path begins with a random token. A cookie would not do, since a
+browser sends it to every port of the host.
 """
 
 from __future__ import annotations
 
 import contextvars
+import re
+import secrets
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from ipaddress import ip_address
@@ -15,11 +20,14 @@ from threading import Lock
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
+from .run_links import rewrite_links
 
 if TYPE_CHECKING:
     from .site import Site
 
 IDLE_TIMEOUT_SECONDS = 30
+LINK_START = re.compile(r'\b(href|action)="/')
+"""Ordinary text can't match, since its quotes are escaped."""
 POLICY = (
     "sandbox allow-scripts allow-forms allow-downloads; default-src 'none'; style-src 'unsafe-inline'; "
     "script-src 'unsafe-inline'; img-src data:"
@@ -48,6 +56,7 @@ class Server(ThreadingHTTPServer):
 
     def __init__(self, site: Site, host: str, port: int) -> None:
         self.site = site
+        self.token = secrets.token_hex(16)
         self.turn = Lock()
         # The allowed code is in this thread's context, which the handler threads need too.
         self._context = contextvars.copy_context()
@@ -63,7 +72,11 @@ class Server(ThreadingHTTPServer):
     def address(self) -> str:
         """The URL of the first page."""
         host, port = self.server_address[:2]
-        return f"http://{host!s}:{port}/"
+        return f"http://{host!s}:{port}/{self.token}/"
+
+    def with_token(self, text: str) -> str:
+        """Return a part of a page with the token in each of its links."""
+        return LINK_START.sub(rf'\1="/{self.token}/', text)
 
     def process_request_thread(self, request: Any, client_address: Any) -> None:
         """Serve one connection, with the code that `--allow` trusts."""
@@ -80,9 +93,15 @@ class _Handler(BaseHTTPRequestHandler):
         if self.server.local_only and not _is_loopback(_host(self.headers.get("Host", ""))):
             self.send_error(HTTPStatus.FORBIDDEN, "This server accepts only requests to localhost.")
             return
+        token, _, rest = self.path.removeprefix("/").partition("/")
+        if not secrets.compare_digest(token.encode(), self.server.token.encode()):
+            self.send_error(HTTPStatus.FORBIDDEN, "Use the whole address that `splitbrain serve` has printed")
+            return
+        address = f"/{rest}"
         with self.server.turn:
-            page = self.server.site.page(self.path)
-        body = page.download or page.text.encode("utf-8", "replace")
+            page = self.server.site.page(address)
+        text = rewrite_links(address, page.text, self.server.with_token)
+        body = page.download or text.encode("utf-8", "replace")
         self.send_response(page.status)
         for name, value in (HEADERS | (DOWNLOAD_HEADERS if page.download else {})).items():
             self.send_header(name, value)

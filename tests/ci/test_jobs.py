@@ -376,3 +376,42 @@ def test_a_job_installs_each_of_several_packages_for_one_program(capsys):
 @pytest.mark.parametrize("service", ["github", "gitlab", "container"])
 def test_a_job_has_the_python_of_its_user(written, service):
     assert set(re.findall(r"\b3\.\d+", written(service, "kv").out)) == {f"3.{sys.version_info.minor}"}
+
+
+@pytest.mark.parametrize(
+    ("service", "line"), [("github", "retention-days: 7"), ("gitlab", "expire_in: 7 days")]
+)
+def test_artifacts_expire(written, service, line):
+    assert line in written(service, "raft").out
+
+
+def test_a_python_without_wheels_gives_way_unless_the_wheel_needs_it(written, monkeypatch):
+    monkeypatch.setattr("splitbrain.ci.jobs.PYTHON", "3.15")
+    job, warnings = written("gitlab", "raft")
+    assert "python:3.14-bookworm" in job
+    assert "no wheels for 3.15" in warnings
+    wheel = "./splitbrain-1-cp315-cp315-linux_x86_64.whl"
+    assert "python:3.15-trixie" in written("gitlab", "raft", "--install", wheel).out
+
+
+def test_the_context_of_a_container_has_no_private_file(tmp_path, capsys):
+    subprocess.run(["git", "init", "-q"], check=True)
+    Path(".gitignore").write_text("dist\n*.local\n")
+    wheel = "dist/splitbrain-1-py3-none-any.whl"
+    for name in (wheel, "Makefile", ".env", "deploy_key", "conf/db.local", "conf/db.yaml"):
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).touch()
+        Path(name).chmod(0o600 if name == "deploy_key" else 0o644)
+    assert main(["ci", "container", "raft", "--install", wheel]) == 0
+    lines = (tmp_path / "Containerfile.dockerignore").read_text().splitlines()
+    assert lines[1] == "*"
+    assert {line[1:] for line in lines if line[0] == "!"} == {
+        ".gitignore",
+        "Containerfile",
+        "Makefile",
+        "conf",
+        wheel,
+    }
+    assert "conf/db.local" in lines
+    assert f"COPY ./{wheel} ./{wheel}" in (tmp_path / "Containerfile").read_text()
+    assert "deploy_key (other users may not read it)" in capsys.readouterr().err

@@ -167,6 +167,20 @@ def test_the_server_answers_to_loopback_names_only(served):
 
 
 @pytest.mark.costly
+def test_only_the_printed_address_opens_the_store_and_its_links_keep_the_token(served):
+    bare = served.address.removesuffix(f"{served.token}/")
+    for address in (bare, f"{bare}runs", f"{bare}{'0' * 32}/runs", f"{bare}%C3%A4/"):
+        with pytest.raises(urllib.error.HTTPError, match="403"):
+            urllib.request.urlopen(address)
+    with urllib.request.urlopen(f"{served.address}runs") as answer:
+        links = re.findall(r'(?:href|action)="/([^"]*)"', answer.read().decode())
+    assert links
+    assert all(link.startswith(f"{served.token}/") for link in links)
+    with urllib.request.urlopen(bare + next(link for link in links if "/run/" in link)) as answer:
+        assert f'href="/{served.token}/"' in answer.read().decode()
+
+
+@pytest.mark.costly
 def test_a_port_that_is_taken_is_a_sentence(served, store, capsys):
     port = served.server_address[1]
     assert main(["serve", "--store", str(store), "--port", str(port)]) == 64
