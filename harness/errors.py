@@ -33,6 +33,8 @@ MILDEST_TO_WORST = (VALID, MISSED, UNKNOWN, INVALID, USAGE, HARNESS)
 
 NO_ROOM = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 """The errors raised when a file can't grow."""
+DISK_REFUSES = (*NO_ROOM, errno.EROFS)
+"""The errors of a disk that has filled up, or has turned read-only. They are no fault of splitbrain."""
 
 
 def meant(name: str, known: Collection[str]) -> str:

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import json
 from collections import Counter
+from contextlib import suppress
 from datetime import UTC, datetime
 from time import monotonic, sleep
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
+from ..errors import UsageError
 from ..support.files import replace_file
 from ..support.typed_json import from_json, load_json, to_json
 
@@ -58,12 +60,13 @@ class Absence(Struct):
 def read_absences(campaign: Path) -> list[Absence]:
     """Return the periods in which a campaign's SSH hosts were unavailable, the oldest first.
 
-    Raises UsageError if the file that lists them is damaged.
+    They decide no verdict, so a damaged file counts as an empty one.
     """
-    file = campaign / FILE
-    if not file.is_file():
-        return []
-    return from_json(list[Absence], load_json(file, "The list of absences").get("outages"), str(file))
+    with suppress(UsageError):
+        match load_json(campaign / FILE, "The list of absences"):
+            case {"outages": absences}:
+                return from_json(list[Absence], absences, FILE)
+    return []
 
 
 class Absences:

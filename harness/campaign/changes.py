@@ -22,8 +22,7 @@ from ..plugins.revisions import commits_since, revision_of
 from ..plugins.source_files import is_ours, roots_of, source_of
 from ..report.code_changes import changes_file
 from ..support.files import replace_file
-from ..support.typed_json import load_json
-from .record import SUMMARY, Commits
+from .record import Commits, read_summary
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -57,12 +56,10 @@ def keep_changes(systems: Iterable[str], folder: Path, before: Path | None) -> N
 
 def commits_since_campaign(before: Path | None, systems: Iterable[str]) -> dict[str, Commits]:
     """Return what was committed since an earlier campaign, by the name of each system that has changed."""
-    if before is None or not (before / SUMMARY).is_file():
+    summary = read_summary(before)
+    if summary is None:
         return {}
-    then = {
-        entry["system"]: entry["revision"]
-        for entry in load_json(before / SUMMARY, "The summary").get("systems", ())
-    }
+    then = {entry.system: entry.revision for entry in summary.systems}
     found = {}
     for system in (registry.find("systems", name).value for name in systems):
         since, now = (

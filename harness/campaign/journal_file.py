@@ -17,7 +17,7 @@ from splitbrain.systems.runtime.notes_file import drop_torn_line
 from ..errors import NO_ROOM, UndecidedError, UsageError, writing
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
 _OPEN: set[int] = set()
@@ -39,11 +39,13 @@ os.register_at_fork(after_in_child=_close_in_fork)
 class JournalFile:
     """A journal, open for appending and locked against other processes. Each line begins with `tag: value`.
 
+    Unless the file `is_ours`, the user has named it, and it is refused if it holds anything else.
+
     Raises:
         UsageError: the file can't be written, is no journal, or is in use by another process.
     """
 
-    def __init__(self, path: Path, tag: str, value: object) -> None:
+    def __init__(self, path: Path, tag: str, value: object, *, is_ours: bool = False) -> None:
         self._path = path
         self._header = {tag: value}
         with writing(path):
@@ -58,7 +60,7 @@ class JournalFile:
             pass  # this file system has no locks
         start = f'{{"{tag}":'.encode()
         # After a power cut, a file may hold zeros where its first line was.
-        if not start.startswith(os.pread(self._file, len(start), 0).rstrip(b"\0")):
+        if not is_ours and not start.startswith(os.pread(self._file, len(start), 0).rstrip(b"\0")):
             os.close(self._file)
             raise UsageError(f"{path} was not written by this command; name another file, or remove it.")
         drop_torn_line(self._file)
@@ -87,10 +89,16 @@ class JournalFile:
             )
 
 
-def read_lines(path: Path) -> Iterator[tuple[str, dict[str, Any]]]:
+def _refuse(sentence: str) -> None:
+    raise UsageError(sentence)
+
+
+def read_lines(
+    path: Path, damaged: Callable[[str], object] = _refuse
+) -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield each complete line of a journal, as a pair of its location (for messages) and its content.
 
-    A missing file yields nothing.
+    A missing file yields nothing. For a line that can't be decoded, `damaged` gets a sentence instead.
     """
     if not path.exists():
         return
@@ -100,5 +108,5 @@ def read_lines(path: Path) -> Iterator[tuple[str, dict[str, Any]]]:
                 place = f"{path}, line {number},"
                 try:
                     yield place, msgspec.json.decode(line, type=dict)
-                except msgspec.DecodeError as error:
-                    raise UsageError(f"{place} is damaged: {error}.") from error
+                except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+                    damaged(f"{place} is damaged: {error}.")

@@ -8,6 +8,7 @@ campaign is killed, a failed run is either in `work` or on record, and doing all
 from __future__ import annotations
 
 import shutil
+from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
@@ -21,9 +22,8 @@ from ..runner.unfinished import await_runs, runs_in, verdict_to_keep
 from ..spec.record import stored_record
 from ..store.directory import RunDirectory, move_run
 from ..store.run_journals import RunResult
-from ..support.typed_json import load_json
 from .journal import CampaignJournal, read_runs
-from .record import SUMMARY, has_ended, read_record
+from .record import has_ended, read_record, read_summary
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -103,17 +103,16 @@ def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
     """Carry the failures that an unfinished campaign never reported over to the next campaign.
 
     Raises:
-        UsageError: the earlier campaign is still running, or its files are damaged.
+        UsageError: the earlier campaign is still running.
     """
-    if has_ended(earlier, read_record(earlier)):
-        return
+    with suppress(UsageError):  # without its record, only its summary tells what it has reported
+        if has_ended(earlier, read_record(earlier)):
+            return
     with CampaignJournal(earlier) as journal:
         rescue(earlier, store, journal)
-    summary = load_json(earlier / SUMMARY, "The summary") if (earlier / SUMMARY).is_file() else {}
-    failing = [finding for finding in summary.get("findings", ()) if finding.get("wanting")]
-    reported = {
-        name for finding in failing for name in (finding["id"], *finding["also"], *broader_ids(finding["id"]))
-    }
+    summary = read_summary(earlier)
+    failing = [finding for finding in summary.findings if finding.wanting] if summary else []
+    reported = {name for finding in failing for name in (finding.id, *finding.also, *broader_ids(finding.id))}
     reason = (
         f"The failure occurred in the campaign {earlier.name}, which was stopped before it could report it."
     )

@@ -19,7 +19,7 @@ from ..findings.lookup import runs_of
 from ..report import runs as report
 from ..report.runs import describe, differences
 from ..report.stored_story import read_story
-from ..report.text import render_table
+from ..report.text import plural, render_table
 from ..store.directory import RunDirectory, is_run
 from .options import COUNT, PATH, all_of, emit, json_option, store_option
 
@@ -191,48 +191,28 @@ def compare(one: Path, other: Path, *, json_output: bool) -> None:
 def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run: bool) -> None:
     """Remove old runs. Invalid, unreadable and unchecked ones stay, and so does each system's latest.
 
-    The journals of old campaigns are reduced to counts.
+    Of a known finding, only the first and the last ten runs stay. The journals of old campaigns are reduced
+    to counts.
     """
     if older_than is None and keep_size is None:
         raise UsageError("Choose the runs to remove with --older-than 30d, --keep-size 10GB, or both.")
+    from ..campaign.journal import fold_journal
+    from ..campaign.pruning import plan_pruning
+
     with open_index(store) as index:
-        every = index.find(Query(), oldest_first=True)
-        chosen = list(_prunable(every, store, older_than, keep_size))
-        for each in chosen:
-            if not dry_run:
-                shutil.rmtree(store / each["path"], ignore_errors=True)
-        freed = sum(each["bytes"] or 0 for each in chosen)
-        if older_than is not None:
-            from ..campaign.journal import fold_journal
-            from ..campaign.record import finished_before
-
-            freed += sum(fold_journal(each, dry_run=dry_run) for each in finished_before(store, older_than))
-        index.refresh(time.time_ns())
+        stored = sum(index.count(Query(), "verdict").values())
+        chosen = plan_pruning(index, older_than, keep_size)
+        if not dry_run:
+            for path in chosen.runs:  # first, since folding a journal needs some room
+                shutil.rmtree(store / path, ignore_errors=True)
+            for folder in chosen.journals:
+                fold_journal(folder)
+            index.refresh(time.time_ns())
     done = "would be removed" if dry_run else "were removed"
-    summary = f"{len(chosen):,} of {len(every):,} stored runs {done}, to free {freed / 10**6:,.0f} MB."
-    emit(f"Cleaning up {store}: {summary if chosen or freed else 'there is no old run to remove.'}")
-
-
-def _prunable(
-    runs: list[dict[str, Any]], store: Path, older_than: str | None, keep_size: int | None
-) -> Iterator[dict[str, Any]]:
-    """Yield the runs that are removable and exceed the age or size limit."""
-    latest = {(store / system / "latest").resolve() for system in {each["system"] for each in runs}}
-    total = sum(each["bytes"] or 0 for each in runs)
-    for each in runs:
-        # An unreadable run may be an invalid one, such as from a newer version.
-        if each["verdict"] in ("invalid", "running", "damaged") or (store / each["path"]).resolve() in latest:
-            continue
-        if _is_unchecked(RunDirectory(store / each["path"])):
-            continue
-        old = older_than is not None and (each["started"] or "") < older_than
-        if old or (keep_size is not None and total > keep_size):
-            total -= each["bytes"] or 0
-            yield each
-
-
-def _is_unchecked(run: RunDirectory) -> bool:
-    """Return whether a run has a history but no verdict, as after a kill. It may hold a violation."""
-    return (
-        not (run.path / "verdict.json").exists() and run.history.is_file() and run.history.stat().st_size > 0
+    summary = f"{len(chosen.runs):,} of {stored:,} stored runs {done}"
+    if chosen.journals:
+        summary += f", and {plural(len(chosen.journals), 'journal')} reduced to counts"
+    summary += f", to free {chosen.freed / 10**6:,.0f} MB."
+    emit(
+        f"Cleaning up {store}: {summary if chosen.runs or chosen.freed else 'there is no old run to remove.'}"
     )

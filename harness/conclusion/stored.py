@@ -11,17 +11,17 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Literal
 
 from msgspec import DecodeError, Struct, convert
-from msgspec.json import decode, encode
+from msgspec.json import decode
 from msgspec.structs import replace
 
-from ..errors import UsageError, writing
 from ..judging.rules.objections import Doubt
+from ..store.appending import append_lines
 from ..verdict import Cause, Verdict
 from .doubts import doubts_about_known_runs
 from .summary import Summary, doubt_beside_violations, summary_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
     from ..findings.catalog import Finding
@@ -48,10 +48,7 @@ def record_conclusion(store: Path, verdict: Mapping[str, Any]) -> None:
     if verdict["valid"] is not False:
         return
     line = convert({**verdict, "version": 1, "ended": datetime.now(UTC).isoformat()}, _Conclusion)
-    with writing(f"The store {store}"):
-        store.mkdir(parents=True, exist_ok=True)
-        with (store / CONCLUSIONS).open("ab", buffering=0) as file:
-            file.write(encode(line) + b"\n")
+    append_lines(store / CONCLUSIONS, [line])
 
 
 def record_doubt(store: Path, verdict: Verdict) -> None:
@@ -69,9 +66,6 @@ def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary
 
     `shown` are the findings that have occurred since then. A command with a single run passes if its finding
     is known, unless the run would be UNKNOWN even without its violation.
-
-    Raises:
-        UsageError: the file of conclusions is damaged.
     """
     conclusions = [conclusion for conclusion in _read(store / CONCLUSIONS) if conclusion.ended >= since]
     doubts: list[Doubt] = []
@@ -94,9 +88,18 @@ def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary
     )
 
 
-def _read(path: Path) -> Iterator[_Conclusion]:
-    for number, line in enumerate(path.read_bytes().splitlines() if path.exists() else (), 1):
+def _read(path: Path) -> list[_Conclusion]:
+    """Return the stored conclusions. A damaged line becomes a doubt, dated by the next readable line."""
+    if not path.exists():
+        return []
+    conclusions = []
+    ended = datetime.fromtimestamp(path.stat().st_mtime, UTC).isoformat()
+    for number, line in reversed([*enumerate(path.read_bytes().splitlines(), 1)]):
         try:
-            yield decode(line, type=_Conclusion)
-        except DecodeError as error:
-            raise UsageError(f"{path}, line {number}, is damaged ({error}); delete that line.") from error
+            conclusion = decode(line, type=_Conclusion)
+        except (DecodeError, UnicodeDecodeError):
+            doubt = f"{path}, line {number}, is damaged, so a test may have had other reasons not to pass."
+            conclusion = _Conclusion(ended=ended, doubts=(doubt,))
+        conclusions.append(conclusion)
+        ended = conclusion.ended
+    return conclusions[::-1]

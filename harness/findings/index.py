@@ -21,9 +21,10 @@ from __future__ import annotations
 
 import os
 import sqlite3
+import time
 from contextlib import ExitStack, closing, suppress
 from dataclasses import asdict, dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 from zlib import crc32
 
 from ..store.directory import RunDirectory, is_run
@@ -32,10 +33,17 @@ from ..store.run_journals import TABLES, read_journals
 from .index_rows import MEASURED, row_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
+Result = TypeVar("Result")
+
 INDEX = "index.sqlite"
+UNAVAILABLE = (
+    *(sqlite3.SQLITE_BUSY, sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_FULL),
+    *(sqlite3.SQLITE_IOERR, sqlite3.SQLITE_READONLY),
+)
+"""The errors of SQLite which say that an index can't be used now, and not that it is damaged."""
 VERDICTS = ("invalid", "unknown", "damaged", "running", "missed", "valid")
 """The verdicts of runs, the worst first. `missed` is a valid run that missed a performance bound."""
 MTIME_SETTLE_NS = 2_000_000_000
@@ -70,7 +78,7 @@ SCHEMA = f"""
 CREATE TABLE runs (
     id INTEGER PRIMARY KEY, path TEXT UNIQUE, system TEXT, started TEXT, backend TEXT, workload TEXT,
     nodes INTEGER,
-    clients INTEGER, seed INTEGER, bugs TEXT, verdict TEXT, kinds TEXT, reason TEXT, operations INTEGER,
+    clients INTEGER, seed, bugs TEXT, verdict TEXT, kinds TEXT, reason TEXT, operations INTEGER,
     bytes INTEGER, revision TEXT, finding TEXT, cause TEXT, shape TEXT, sentence TEXT, other_findings TEXT,
     title TEXT, title_rank INTEGER, heading TEXT, failures TEXT, is_replay INTEGER DEFAULT 0,
     {", ".join(f"{name} REAL" for name in MEASURED)}
@@ -161,13 +169,53 @@ class Index:
         self.store = store
         deserves_a_file = (store / INDEX).exists() or any(map(is_run, store.glob("*/*/")))
         self._database = _open_file(store / INDEX) if deserves_a_file else _open_in_memory()
+        self._derived: tuple[Sequence[str], Mapping[str, object]] = ((), {})
 
     def close(self) -> None:
         self._database.close()
 
     def refresh(self, now: int, *, rebuild: bool = False) -> None:
         """Update the index from the store. `now` is in nanoseconds since 1970."""
+        self._despite_damage(lambda: self._refresh(now, rebuild=rebuild))
+
+    def derive(self, statements: Sequence[str], values: Mapping[str, object]) -> None:
+        """Run statements that fill temporary tables. They are run again if the index has to be made anew."""
+        self._despite_damage(lambda: self._derive(statements, values))
+        self._derived = statements, values
+
+    def _derive(self, statements: Sequence[str], values: Mapping[str, object]) -> None:
+        for statement in statements:
+            self._database.execute(statement, values)
+
+    def _despite_damage(self, work: Callable[[], Result]) -> Result:
+        """Return the result of some work on the index. If the file fails, do it on an index made anew.
+
+        Damage shows only when its page is read, so any query may meet it. A damaged file is replaced. If the
+        file can't grow or stays locked, this process goes on with an index in memory.
+        """
+        try:
+            return work()
+        except (sqlite3.DatabaseError, UnicodeDecodeError) as error:
+            is_damaged = not _is_unavailable(error)
+        if is_damaged:
+            self._database.close()
+            with suppress(OSError):
+                (self.store / INDEX).unlink()
+            with suppress(sqlite3.DatabaseError):
+                self._begin_anew(_open_file(self.store / INDEX))
+                return work()
+        self._begin_anew(_open_in_memory())
+        return work()
+
+    def _begin_anew(self, database: sqlite3.Connection) -> None:
+        self._database.close()
+        self._database = database
+        self._refresh(time.time_ns(), rebuild=False)
+        self._derive(*self._derived)
+
+    def _refresh(self, now: int, *, rebuild: bool) -> None:
         with self._database as database:
+            database.execute("BEGIN IMMEDIATE")  # before anything is read, since others may refresh too
             if rebuild:
                 for table in ("runs", "faults", "totals", "folders", "others", "tried", "journals"):
                     database.execute(f"DELETE FROM {table}")  # noqa: S608  names of our own
@@ -198,8 +246,12 @@ class Index:
 
     def read_again(self, path: str) -> None:
         """Update the row of a run whose verdict has changed."""
-        with self._database:
-            self._read([path])
+
+        def read() -> None:
+            with self._database:
+                self._read([path])
+
+        self._despite_damage(read)
 
     def _keep_only(self, folder: str, on_disk: set[str]) -> set[str]:
         """Drop the rows of a folder's runs that are not `on_disk` any more. Return the paths that remain."""
@@ -225,7 +277,7 @@ class Index:
             self._database.execute("DELETE FROM runs WHERE path = ?", (path,))
             inserted = self._database.execute(
                 f"INSERT INTO runs ({names}) VALUES ({places})",  # noqa: S608  as above
-                [*row.values()],
+                [*map(_storable, row.values())],
             )
             fault_rows = [
                 (inserted.lastrowid, fault, moment, times) for (fault, moment), times in faults.items()
@@ -253,17 +305,21 @@ class Index:
         self, question: str, values: Sequence[object] | Mapping[str, object] = ()
     ) -> list[dict[str, Any]]:
         """Run an SQL query and return its rows as dictionaries."""
-        rows = self._database.execute(question, values)
-        names = [column[0] for column in rows.description or ()]
-        return [dict(zip(names, row, strict=True)) for row in rows]
+
+        def answer() -> list[dict[str, Any]]:
+            rows = self._database.execute(question, values)
+            names = [column[0] for column in rows.description or ()]
+            return [dict(zip(names, row, strict=True)) for row in rows]
+
+        return self._despite_damage(answer)
 
     def count_unstored(self) -> dict[tuple[str, str], int]:
         """Count the runs whose folders were not kept, by system and kind of fault.
 
         Such runs are known from the journals of searches. The entry with the fault "" is a system's total.
         """
-        rows = self._database.execute("SELECT system, fault, sum(runs) FROM tried GROUP BY system, fault")
-        return {(system, fault): runs for system, fault, runs in rows}
+        rows = self.ask("SELECT system, fault, sum(runs) AS runs FROM tried GROUP BY system, fault")
+        return {(row["system"], row["fault"]): row["runs"] for row in rows}
 
     def count(self, query: Query, *by: str) -> dict[tuple[str, ...], int]:
         """Count the runs that match a query, grouped `by` columns of `runs`, or `fault` and `moment`."""
@@ -276,8 +332,17 @@ class Index:
             counted = f"count(*) FROM {query.table}{joined} WHERE {condition}"
         else:
             counted = f"sum(runs) FROM totals WHERE runs AND fault {'<>' if by_fault else '='} ''"
-        rows = self._database.execute(f"SELECT {columns}, {counted} GROUP BY {columns}", values)
-        return {tuple(names): count for *names, count in rows}
+        rows = self.ask(f"SELECT {columns}, {counted} GROUP BY {columns}", values)
+        return {tuple(names): count for *names, count in map(dict.values, rows)}
+
+
+def _storable(value: object) -> object:
+    """Return a value as SQLite can hold it. A seed may have more than its 64 bits, and is then a text."""
+    return str(value) if isinstance(value, int) and value.bit_length() >= 64 else value
+
+
+def _is_unavailable(error: Exception) -> bool:
+    return getattr(error, "sqlite_errorcode", 0) & 0xFF in UNAVAILABLE  # the higher bits give details
 
 
 def _open_file(path: Path) -> sqlite3.Connection:
@@ -286,13 +351,13 @@ def _open_file(path: Path) -> sqlite3.Connection:
         try:
             with ExitStack() as unless_usable:
                 database = unless_usable.enter_context(closing(sqlite3.connect(path, timeout=30)))
+                database.execute("PRAGMA temp_store = MEMORY")  # the disk may be full
                 if _make_ready(database):
                     unless_usable.pop_all()
                     return database
-        except sqlite3.OperationalError:
-            break  # no place for it, such as a store that may only be read
-        except sqlite3.DatabaseError:
-            pass
+        except (sqlite3.DatabaseError, UnicodeDecodeError) as error:
+            if _is_unavailable(error):
+                break  # no place for it, such as a store that may only be read
         with suppress(OSError):
             path.unlink()
     return _open_in_memory()
@@ -305,8 +370,13 @@ def _make_ready(database: sqlite3.Connection) -> bool:
         return True
     is_empty = not database.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]
     if is_empty:
-        _create_tables(database)
-    return is_empty
+        try:
+            _create_tables(database)
+        except sqlite3.OperationalError as error:
+            if _is_unavailable(error):
+                raise
+            database.rollback()  # another command has just made them
+    return bool(database.execute("PRAGMA user_version").fetchone()[0] == VERSION)
 
 
 def _open_in_memory() -> sqlite3.Connection:
@@ -316,7 +386,7 @@ def _open_in_memory() -> sqlite3.Connection:
 
 
 def _create_tables(database: sqlite3.Connection) -> None:
-    database.executescript(f"{SCHEMA} PRAGMA user_version = {VERSION};")
+    database.executescript(f"BEGIN IMMEDIATE; {SCHEMA} PRAGMA user_version = {VERSION}; COMMIT;")
 
 
 def _require_writable(database: sqlite3.Connection) -> None:

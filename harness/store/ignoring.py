@@ -5,6 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ..errors import UsageError
+from ..support.files import replace_file
 from .recognise import is_run
 
 if TYPE_CHECKING:
@@ -28,10 +30,10 @@ def ignore_in_git(store: Path) -> None:
     A folder that holds anything else, as after `--store .`, is left alone: Git would miss the user's files.
     """
     file = store / ".gitignore"
-    with suppress(OSError):
+    with suppress(OSError, UsageError):
         store.mkdir(parents=True, exist_ok=True)
         if not file.exists() and all(map(_belongs_to_store, store.iterdir())):
-            file.write_text(IGNORE_ALL, encoding="utf-8")
+            replace_file(file, IGNORE_ALL)
 
 
 def _belongs_to_store(entry: Path) -> bool:

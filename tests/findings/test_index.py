@@ -1,14 +1,20 @@
 """The index of a store: it says what the run directories say, whatever happened to them or to it."""
 
 import json
+import os
 import shutil
 import sqlite3
 import xml.etree.ElementTree as ET
+from concurrent.futures import ThreadPoolExecutor
+from datetime import date
 
 import pytest
 
+from splitbrain.findings.catalog import findings_of_store
 from splitbrain.findings.index import INDEX, Index, Query
+from splitbrain.findings.marks import change_remark
 from splitbrain.main import main
+from splitbrain.store.run_journals import RunResult, record_runs
 
 LATER = 2**62
 """A time at which every folder has long been as it is."""
@@ -205,3 +211,41 @@ def test_a_store_that_may_only_be_read_is_listed_with_its_newest_runs(make, tmp_
     index.refresh(0)
     assert len(index.find(Query())) == 1
     index.close()
+
+
+@pytest.mark.costly
+def test_an_index_is_made_anew_whichever_of_its_pages_is_damaged(make, tmp_path):
+    store = make("raft/run-01", valid=False, kinds=["LIN"]).parents[1]
+    expected = findings_of_store(store)
+    whole = (store / INDEX).read_bytes()
+    for start in range(0, len(whole), 4096):
+        (store / INDEX).write_bytes(whole[:start] + bytes(4096) + whole[start + 4096 :])
+        assert findings_of_store(store) == expected
+
+
+def test_a_seed_of_more_than_64_bits_is_indexed(make, index):
+    record = make("raft/run-01") / "run.json"
+    record.write_text(record.read_text().replace('"seed": 7', f'"seed": {2**63}'))
+    assert paths(index) == ["raft/run-01"]
+
+
+@pytest.mark.costly
+def test_readers_that_share_an_index_count_each_line_of_a_journal_once(make, tmp_path):
+    store = make("raft/run-01", valid=False, kinds=["LIN"]).parents[1]
+    findings_of_store(store)
+    os.utime(store / "raft", (0, 0))  # so that no reader has a folder to list, which would take the lock
+    findings_of_store(store)
+    record_runs(store, [RunResult(system="raft", started="", verdict="valid")] * 20_000)
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(findings_of_store, [store] * 4))
+    assert findings_of_store(store)[0].of == 20_001
+
+
+@pytest.mark.parametrize(("is_known", "left"), [(True, 20), (False, 28)])
+def test_pruning_leaves_the_first_and_the_last_runs_of_a_known_finding(make, is_known, left):
+    for day in range(1, 29):
+        store = make(f"raft/run-{day:02}", valid=False, kinds=["LIN"]).parents[1]
+    if is_known:
+        change_remark(store, findings_of_store(store)[0].id, known_until=date.max)
+    assert main(["runs", "prune", "--older-than", "2099-01-01", "--store", str(store)]) == 0
+    assert len(list(store.glob("raft/run-*"))) == left

@@ -1,12 +1,15 @@
 """Known findings in the repository, and the jobs that they don't fail."""
 
 import shutil
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from splitbrain.conclusion.stored import record_conclusion
 from splitbrain.findings.catalog import findings_of_store
+from splitbrain.findings.marks import change_remark_in, read_remarks
 from splitbrain.main import main
 
 VOLATILE = f"{Path(__file__).parents[2]}/docs/examples/volatile.py:Volatile"
@@ -82,3 +85,20 @@ def test_a_series_goes_on_past_a_known_finding_and_is_no_pass_if_every_run_has_i
     )
     assert "INVALID  2 of 2 runs had a violation." in capfd.readouterr().out
     assert excuse(1) == 2
+
+
+def _mark(file, number):
+    change_remark_in(file, f"db-lin-{number:06}", why="at once")
+
+
+@pytest.mark.costly
+def test_commands_that_mark_at_once_keep_each_others_marks(tmp_path):
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(partial(_mark, tmp_path / "findings.toml"), range(24)))
+    assert len(read_remarks(tmp_path)) == 24
+
+
+def test_marks_are_written_through_a_link(tmp_path):
+    (tmp_path / "findings.toml").symlink_to("shared.toml")
+    _mark(tmp_path / "findings.toml", 1)
+    assert "at once" in (tmp_path / "shared.toml").read_text()

@@ -217,7 +217,7 @@ def test_what_was_written_by_hand_stays(store):
     [
         ("[a]\nknown = 3", "toml, a: it has no field `known`"),
         ("[a]\nknown-until = 'soon'", "toml, a: `known-until`"),
-        ("[a", "can't be read"),
+        ("[a", "findings.toml:1:3: Expected"),
         ("[a]\nsame-as = 'b'\n[b]\nsame-as = 'c'", "toml, a: `same-as` is b, which is itself"),
     ],
 )

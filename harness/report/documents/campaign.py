@@ -48,6 +48,8 @@ class SummarisedFinding(Document, frozen=True, kw_only=True):
     """A finding as a campaign's summary lists it. `wanting` is true if it needs the user's attention."""
 
     id: str
+    also: tuple[str, ...] = ()
+    """The IDs of the findings that were merged into it."""
     kind: str
     title: str = ""
     sentence: str
