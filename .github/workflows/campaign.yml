@@ -34,7 +34,7 @@ jobs:
             first-splitbrain-campaign-20d332d2
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.12"
+          python-version: "3.11"
       - name: Install
         run: |
           pip install --no-cache-dir .
@@ -55,6 +55,9 @@ jobs:
         run: |
           test ! -d splitbrain-runs || splitbrain runs prune --store splitbrain-runs --older-than 14d
           splitbrain serve --store splitbrain-runs --html splitbrain-pages --allow .
+      - name: Mask secrets
+        if: ${{ always() }}
+        run: test ! -d splitbrain-runs || splitbrain runs mask --store splitbrain-runs
       - name: Save the findings of the nights
         if: ${{ always() }}
         uses: actions/cache/save@v6

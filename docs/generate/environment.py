@@ -14,6 +14,9 @@ FOLDERS = ("harness", "checkers", "histories", "systems", "kernel_build")
 
 READ = {
     "SPLITBRAIN_PASSWORD": "The password of each endpoint whose URL has none.",
+    "SPLITBRAIN_SECRET_": (
+        "With a name after it, as in `SPLITBRAIN_SECRET_PASSWORD`: the secret of a stored run or a CI job."
+    ),
     "SPLITBRAIN_SETUP_FACTOR": "Multiplies the time limits for setting a cluster up, as on slow hosts.",
     "SPLITBRAIN_STEP_SECONDS": (
         "How long a simulated node may compute in one step before it counts as stuck. "

@@ -18,6 +18,7 @@ from ..search.task import Task
 from ..search.verdict import conclude_search
 from ..simulation.coverage import milestones_of
 from ..store.run_journals import FAILED, RunResult
+from ..support.kept_secrets import by_name, concealed_words
 from ..verdict import Cause
 from .journal import read_runs
 from .real import space_of
@@ -40,7 +41,7 @@ class TestCounts:
         self.test = test
         self.system = registry.find("systems", test.system).value
         self.name = self.system.name
-        chosen = (*test.settings, *test.workload_options)
+        chosen = concealed_words((*test.settings, *test.workload_options), by_name)
         settings = f" ({', '.join(chosen)})" if chosen else ""
         self.title = f"{self.name}{settings} on {test.on}"
         self.search = SearchResult(Task(test.system, test.bugs, test.limits), first)
@@ -69,7 +70,7 @@ class TestCounts:
             "workload": test.workload,
             "faults": None if test.faults is None else list(test.faults),
             "bugs": list(test.bugs),
-            "settings": list(test.settings),
+            "settings": list(concealed_words(test.settings, by_name)),
             **({"workload_options": list(test.workload_options)} if test.workload_options else {}),
             "runs": self.outcomes.total(),
             **{outcome: self.outcomes[outcome] for outcome in OUTCOMES},

@@ -32,6 +32,8 @@ STORE, PAGES, JUNIT = "splitbrain-runs", "splitbrain-pages", "splitbrain.xml"
 EXPORT = f"splitbrain serve --store {STORE} --html {PAGES}"
 IF_STORED = f"test ! -d {STORE} ||"
 """Begins a command that needs a store. The first night has none, and nor has a job whose run was refused."""
+MASK = f"{IF_STORED} splitbrain runs mask --store {STORE}"
+"""Runs before the store is cached or uploaded, even after a timeout."""
 SEED = '--seed "${SEED:-0}"'
 SEEDS_A_NIGHT = "000000"
 """The first seed of a night is the job's number, followed by these digits."""
@@ -103,9 +105,16 @@ class Job:
     options: tuple[str, ...] = ()
     night_seconds: float = NIGHT_SECONDS
     """For the search of each system that can't be simulated."""
+    secret_settings: tuple[str, ...] = ()
+    """The variables from which the placeholders in `options` are filled in."""
 
     name: ClassVar[str] = "splitbrain"
     on_push: ClassVar[bool] = True
+
+    @property
+    def secrets(self) -> tuple[str, ...]:
+        """The secrets of the service that all steps need as variables."""
+        return (*[PASSWORD] * bool(self.needs.endpoints), *self.secret_settings)
 
     @property
     def from_index(self) -> bool:
@@ -238,6 +247,8 @@ class Job:
         if self.needs.endpoints:
             urls = " and ".join(self.needs.endpoints)
             yield f"The job has to reach {urls}; give it any password as the secret {PASSWORD}."
+        for variable in self.secret_settings:
+            yield f"A job's file must hold no password; give the job that setting as the secret {variable}."
         if self.needs.has_hosts and service != "container":
             yield (
                 f"The job has to reach your SSH hosts. Give it a private key as the secret {SSH_KEY}, and "

@@ -21,6 +21,7 @@ from ..plugins import registry
 from ..servers.endpoints import refuse_secrets
 from ..spec.options import with_settings
 from ..support.files import replace_file
+from ..support.kept_secrets import by_name, concealed_words, variable_for
 from ..support.private_files import with_reasons
 from .campaign import campaign
 from .explore import explore
@@ -96,6 +97,7 @@ def ci(
     """
     night, seconds = night or seconds or NIGHT_SECONDS, seconds or RUN_SECONDS
     systems, options = _systems_and_options(system, options)
+    options, secrets = _without_secrets(options)
     plans = list(filter(is_plan, systems))
     if plans and len(systems) > 1:
         raise UsageError(
@@ -119,7 +121,8 @@ def ci(
     if install and not install.startswith((".", "/", "~")) and os.path.exists(install):  # noqa: PTH110  it never raises
         install = f"./{install}"  # pip would fetch a package of that name
     kind = CampaignJob if plans else Job
-    job = kind(tuple(tested), needs, from_here(install or installed_from()), seconds, setup, options, night)
+    source = from_here(install or installed_from())
+    job = kind(tuple(tested), needs, source, seconds, setup, options, night, secrets)
     write, usual = SERVICES[provider]
     target = Path(usual.format(job.name)) if output is None or str(output) == "-" else output
     text = write(job, str(target))
@@ -136,6 +139,23 @@ def ci(
         click.echo(warning, err=True)
     if provider != "container":
         _warn_of_refusals(asked, seconds, needed)
+
+
+def _without_secrets(options: Sequence[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return options with placeholders for secret settings, and the variables that a job fills them from."""
+    variables = []
+
+    def hide(name: str, secret: str) -> str:
+        variables.append(variable_for(name))
+        os.environ.setdefault(variables[-1], secret)  # to try the job's run
+        return by_name(name, secret)
+
+    words = list(options)
+    for place, word in enumerate(options):
+        flag = "--setting=" * word.startswith("--setting=")
+        if flag or options[place - 1 : place] == ("--setting",):
+            words[place] = flag + concealed_words([word.removeprefix(flag)], hide)[0]
+    return tuple(words), tuple(dict.fromkeys(variables))
 
 
 def _write_ignore_file(container_file: Path, job: Job, *, is_printed: bool) -> None:

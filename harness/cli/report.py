@@ -12,8 +12,9 @@ from splitbrain.histories.directories import holds_history
 
 from ..analysis.options import CheckOptions
 from ..errors import USAGE, VALID, UsageError
+from ..plugins.allowed_code import CODE
 from ..report.history_report import write_history_report
-from ..report.issue.folder import write_issue
+from ..report.issue.folder import ISSUE, write_issue
 from ..report.run_page import write_report
 from ..store.directory import RunDirectory
 from ..store.recognise import is_run
@@ -57,7 +58,12 @@ def report(
     if issue is not None:
         if len(runs) > 1:
             raise UsageError("--issue takes one run: a report is about one bug.")
-        path = write_issue(RunDirectory(runs[0]), issue, kind)
+        withheld = write_issue(RunDirectory(runs[0]), issue, kind)
+        for sentence in withheld.sentences():
+            click.echo(sentence, err=True)
+        if any(name.startswith(f"{CODE}/") for name in withheld.left_out):
+            click.echo(f"To pass such a file on, copy it to its place in {issue}.", err=True)
+        path = issue / ISSUE
         document = {"run": str(runs[0]), "report": str(path), "valid": False}
         emit(json.dumps(document) if json_output else str(path))
         return VALID

@@ -21,6 +21,7 @@ from ..report.runs import describe, differences
 from ..report.stored_story import read_story
 from ..report.text import plural, render_table
 from ..store.directory import RunDirectory, is_run
+from ..store.ignoring import is_store
 from .options import COUNT, PATH, all_of, emit, json_option, store_option
 
 if TYPE_CHECKING:
@@ -171,6 +172,23 @@ def compare(one: Path, other: Path, *, json_output: bool) -> None:
         return
     rows = [{"": name, "first": there, "second": here} for name, there, here in found]
     emit(render_table(rows, ("", "first", "second")) if rows else "Nothing differs.")
+
+
+@runs.command()
+@store_option
+def mask(store: Path) -> None:
+    """Take private files and secrets out of a store before you pass it on, as in the artifact of a CI job.
+
+    A run's logs and settings are masked when it ends. This also masks its history, its copy of your code, and
+    the reports, and does so for runs that were killed or are of earlier releases. A file of a node's data
+    that holds a secret is deleted, since masking would damage it.
+    """
+    from ..spec.sharing import mask_folder, secrets_of
+
+    require_store(store)
+    if not is_store(store):
+        raise UsageError(f"{store} holds other files than runs, which would be changed too; name a store.")
+    emit("\n".join(mask_folder(store, secrets_of(store)).sentences()) or f"{store} holds no known secret.")
 
 
 @runs.command()

@@ -7,8 +7,8 @@ adapter's folder, in any command, configuration file or environment variable.
 - A Python file is copied with its package, and with the modules that it imports from its folder.
 - If the path names a folder, the executables, Python files and packages directly in it are copied.
 - splitbrain does not see which other files a program opens.
-- A file above 32 MiB is not copied. Nor is a private file, such as a key: one that other users can't read
-  although they can read the adapter.
+- A file above 32 MiB is not copied. Nor is a private file, such as a key or one that Git ignores
+  (`support/private_files.py`).
 """
 
 from __future__ import annotations

@@ -8,8 +8,6 @@ A valid run keeps neither, nor the data that came from hosts or namespaces (`age
 
 from __future__ import annotations
 
-import os
-import re
 import shutil
 from typing import TYPE_CHECKING, Any
 
@@ -21,28 +19,15 @@ if TYPE_CHECKING:
 
     from ..agent.launch import Launch
     from ..store.directory import RunDirectory
+    from ..support.user_secrets import Secrets
     from ..verdict import Verdict
 
 START = "start.json"
-HIDDEN = "<left out>"
-_PRIVATE_KEY = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----", re.DOTALL)
-_SECRET_NAME = re.compile(r"PASS|SECRET|TOKEN|KEY|CREDENTIAL", re.IGNORECASE)
-MIN_SECRET_CHARACTERS = 6
 
 
-def write_starts(directory: RunDirectory, launches: Mapping[str, Launch]) -> None:
-    """Write down how each server is started. Runs get shared, so the user's own secrets are left out."""
-    secrets = [
-        value
-        for name, value in os.environ.items()
-        if _SECRET_NAME.search(name) and len(value) >= MIN_SECRET_CHARACTERS
-    ]
-
-    def public(text: str) -> str:
-        for secret in secrets:
-            text = text.replace(secret, HIDDEN)
-        return _PRIVATE_KEY.sub(HIDDEN, text)
-
+def write_starts(directory: RunDirectory, launches: Mapping[str, Launch], secrets: Secrets) -> None:
+    """Write down how each server is started, with placeholders for the secrets."""
+    public = secrets.mask
     for name, launch in launches.items():
         if "restart_command" not in launch:
             continue

@@ -29,6 +29,7 @@ from ..backends.capabilities import SUPERVISED, any_can, can
 from ..errors import UsageError
 from ..plugins.allowed_code import admit_program
 from ..support.hash_seed import MAX_HASH_SEED, SETTING, hash_seed_of, pin_hash_seed
+from ..support.kept_secrets import revealed
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -167,7 +168,7 @@ def _maelstrom_node(node: type[BaseNode], case: RunSpec, resolved: Resolved) -> 
     assert script is not None  # `check_simulable_programs` refuses any other program
     arguments = script.arguments
     if can(resolved.system, SUPERVISED):
-        arguments = (*arguments, *case.settings.get("args", ()))
+        arguments = (*arguments, *revealed(case.settings.get("args", ())))
     attributes = {
         "__module__": parts.MaelstromNode.__module__,
         "source": script.path.parent,

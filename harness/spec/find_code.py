@@ -31,6 +31,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..plugins.allowed_code import CODE, digest, run_with_copy
 from ..plugins.source_files import is_path
+from ..store.withheld import require_withheld
 from ..support.checkouts import checkout_of
 
 if TYPE_CHECKING:
@@ -108,6 +109,13 @@ def is_of_old_copy(spec: RunSpec) -> bool:
     """Return whether `spec` loads its system from the copy stored in a run, and not from current code."""
     place = _split(spec.system)[0]
     return is_path(place) and run_with_copy(Path(place).absolute()) is not None
+
+
+def require_private_parts(spec: RunSpec) -> None:
+    """Raise `UsageError` if `spec` runs a run's copy of the code that lacks a private file or a secret."""
+    place = _split(spec.system)[0]
+    if is_path(place) and (run := run_with_copy(Path(place).absolute())) is not None:
+        require_withheld(run)
 
 
 def with_copies(spec: RunSpec, code: Sequence[SourceFile], folder: str) -> RunSpec:

@@ -27,13 +27,22 @@ OWN_ENTRIES = (
 def ignore_in_git(store: Path) -> None:
     """Make a store if there is none, and have Git ignore it. Whoever writes there next reports any error.
 
-    A folder that holds anything else, as after `--store .`, is left alone: Git would miss the user's files.
+    A new store is private to its user. A folder that holds anything else, as after `--store .`, is left
+    alone: Git would miss the user's files.
     """
     file = store / ".gitignore"
     with suppress(OSError, UsageError):
-        store.mkdir(parents=True, exist_ok=True)
-        if not file.exists() and all(map(_belongs_to_store, store.iterdir())):
+        store.mkdir(0o700, parents=True, exist_ok=True)
+        if not file.exists() and is_store(store):
             replace_file(file, IGNORE_ALL)
+
+
+def is_store(folder: Path) -> bool:
+    """Return whether a folder was made as a store, or holds nothing but what a store does."""
+    with suppress(OSError):
+        if (folder / ".gitignore").read_bytes() == IGNORE_ALL.encode():
+            return True
+    return all(map(_belongs_to_store, folder.iterdir()))
 
 
 def _belongs_to_store(entry: Path) -> bool:

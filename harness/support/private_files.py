@@ -19,6 +19,7 @@ import stat
 import subprocess
 from collections import defaultdict
 from contextlib import suppress
+from functools import cache
 from typing import TYPE_CHECKING
 
 from .checkouts import checkout_of, without_repository_variables
@@ -40,7 +41,7 @@ KEY_BYTES = 16_384
 """A private key is looked for in so much of a file."""
 COMPILED_SUFFIXES = (".jar", ".class", ".wasm", ".beam", ".dll", ".node")
 SCRIPT_SUFFIXES = (".py", ".js", ".mjs", ".cjs", ".rb", ".php", ".lua")
-NAMES_SHOWN = 5
+NAMES_SHOWN = 10
 
 
 def private_files(files: Iterable[Path], example: Path, *, named: Collection[Path] = ()) -> dict[Path, str]:
@@ -111,9 +112,10 @@ def _ask_git(question: list[str], paths: Iterable[Path]) -> set[Path]:
     """Put a question to each checkout that some paths lie in, and return the paths that it answers with."""
     # Git refuses a path that leads through a link.
     checkouts: dict[Path, dict[str, Path]] = defaultdict(dict)
+    top_of = cache(checkout_of)
     for path in paths:
         real = path.resolve()
-        if (top := checkout_of(real.parent)) is not None:
+        if (top := top_of(real.parent)) is not None:
             checkouts[top][real.relative_to(top).as_posix()] = path
     found = set()
     for top, names in checkouts.items():

@@ -1,6 +1,7 @@
 """Exports the pages of a store as static files, for a CI artifact or any web server.
 
 Every page is reachable from the first. So this crawls the links, and rewrites each to the exported file.
+Secrets are masked, as in all that leaves the machine (`spec/sharing.py`).
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from html import escape, unescape
 from typing import TYPE_CHECKING
 
 from ..errors import UsageError
+from ..store.masking import mask_page
 from .run_links import rewrite_links
 
 if TYPE_CHECKING:
@@ -45,7 +47,7 @@ def export(site: Site, folder: Path, progress: Callable[[int], None]) -> int:
                 continue
             done[address] = file_of(address)
             page = site.page(address)
-            text = rewrite_links(address, page.text, to_files)
+            text = mask_page(rewrite_links(address, page.text, to_files), site.secrets)
             (folder / done[address]).write_bytes(page.download or text.encode("utf-8", "replace"))
             progress(len(done))
     except OSError as error:

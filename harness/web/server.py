@@ -20,6 +20,7 @@ from threading import Lock
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
+from ..store.masking import mask_page
 from .run_links import rewrite_links
 
 if TYPE_CHECKING:
@@ -101,6 +102,8 @@ class _Handler(BaseHTTPRequestHandler):
         with self.server.turn:
             page = self.server.site.page(address)
         text = rewrite_links(address, page.text, self.server.with_token)
+        if not self.server.local_only:
+            text = mask_page(text, self.server.site.secrets)
         body = page.download or text.encode("utf-8", "replace")
         self.send_response(page.status)
         for name, value in (HEADERS | (DOWNLOAD_HEADERS if page.download else {})).items():

@@ -15,6 +15,7 @@ import shlex
 import time
 from dataclasses import fields
 from datetime import UTC, datetime
+from functools import cached_property
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
@@ -31,14 +32,16 @@ from ..report.pages import render
 from ..report.run_page import report_page
 from ..report.runs import NOT_PASSED, describe, differences, verdict_of, what
 from ..report.trends import draw_nights, draw_trends
+from ..spec.sharing import secrets_of, zipped
 from ..store.directory import RunDirectory
-from ..store.sharing import zipped
 from .campaigns import campaign_page, campaigns, nights_by_plan
 from .run_links import with_links
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from pathlib import Path
+
+    from ..support.user_secrets import Secrets
 
 
 PAGE_RUNS = 100
@@ -72,6 +75,11 @@ class Site:
         self._layout = layout
         self.store = store
         self.static = static
+
+    @cached_property
+    def secrets(self) -> Secrets:
+        """What has to be masked in pages that leave the machine."""
+        return secrets_of(self.store)
 
     def page(self, address: str) -> Page:
         """Return the page at an address such as `/runs?system=raft`."""
@@ -179,7 +187,7 @@ class Site:
         folder = folder_in_store(self.store, finding)
         if folder is None:
             raise LookupError(f"The store has no run to go with {finding.replay}.")
-        return zipped(folder, finding.id)
+        return zipped(folder, finding.id, secrets_of(folder))
 
     def _campaigns(self, _index: Index, _asked: object) -> str:
         return self._render("campaigns.html", "Campaigns", campaigns=campaigns(self.store))

@@ -415,3 +415,13 @@ def test_the_context_of_a_container_has_no_private_file(tmp_path, capsys):
     assert "conf/db.local" in lines
     assert f"COPY ./{wheel} ./{wheel}" in (tmp_path / "Containerfile").read_text()
     assert "deploy_key (other users may not read it)" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("service", ["github", "gitlab"])
+def test_a_job_masks_its_store_and_has_no_secret_setting_in_its_file(written, service, monkeypatch):
+    monkeypatch.setenv("SPLITBRAIN_SECRET_PASSWORD", "so that it is removed afterwards")
+    Path("db.py").write_text(f"{SERVER}    settings = {{'password': ''}}\n")
+    job, warnings = written(service, "./db.py:Db", "--", "--setting", "password=hunter-2")
+    assert "hunter-2" not in job
+    assert "as the secret SPLITBRAIN_SECRET_PASSWORD" in warnings
+    assert job.index("runs mask") < job.index("cache/save" if service == "github" else "artifacts:")

@@ -11,7 +11,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from splitbrain.store.sharing import files_to_share
+from splitbrain.spec.sharing import copy_run
 from tests.fixtures.command import call
 
 FOLDER = Path(__file__).parents[2] / "histories" / "recorded" / "failures"
@@ -46,9 +46,7 @@ def keep(run, target):
         shutil.copy(run / "history.jsonl", target)
         return
     shutil.rmtree(target, ignore_errors=True)
-    for path in files_to_share(run):
-        (target / path).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(run / path, target / path)
+    copy_run(run, target)
 
 
 if __name__ == "__main__":

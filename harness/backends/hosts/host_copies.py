@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from ...support.private_files import with_reasons
 from .bundle import COMMON_FOLDER, environment_of
 from .failures import HostFailure
 
@@ -68,14 +69,16 @@ def unusable_environment(bundle: Bundle, view: ProjectView, missing: Collection[
 def remarks_on_uploads(bundle: Bundle, views: Mapping[str, ProjectView]) -> Iterator[str]:
     """Yield warnings for the verdict about files that may differ on the hosts.
 
-    One names the hidden files that were not uploaded. The others name hosts on which the nodes could see an
-    own, perhaps stale, copy of a project.
+    Two name the hidden and the private files that were not uploaded. The others name hosts on which the
+    nodes could see an own, perhaps stale, copy of a project.
     """
     if hidden := bundle.left_out():
         yield (
             f"Hidden files may hold secrets, so the nodes ran without {shown(hidden)}. List in `ship` what "
             "your program reads."
         )
+    if remark := remark_on_private_files(bundle):
+        yield remark
     for project in map(str, bundle.projects):
         hosts = {host: view.copies[project] for host, view in views.items() if project in view.copies}
         old = sorted({Path(file) for files in hosts.values() for file in files})
@@ -86,6 +89,16 @@ def remarks_on_uploads(bundle: Bundle, views: Mapping[str, ProjectView]) -> Iter
                 "If your program has that path built in, it may have used stale files. Remove the copy to "
                 "be sure."
             )
+
+
+def remark_on_private_files(bundle: Bundle) -> str:
+    """Say which private files were not uploaded and how to ship one, or return "" if there are none."""
+    private = {shown([file]): why for file, why in sorted(bundle.private.items()) if file not in bundle.files}
+    if not private:
+        return ""
+    return (
+        f"Private files were not uploaded: {with_reasons(private)}. List in `ship` what your program needs."
+    )
 
 
 def shown(paths: Sequence[Path]) -> str:

@@ -22,6 +22,7 @@ from ...plugins.local_files import adapter_files
 from ...plugins.source_files import is_ours
 from ..capabilities import can
 from .bundle import INTERPRETER, Bundle, files_under
+from .host_copies import remark_on_private_files
 from .project_modules import project_modules
 
 if TYPE_CHECKING:
@@ -48,6 +49,10 @@ class Supplies:
     """By node, what has to be installed on its host."""
     remarks: list[str] = field(default_factory=list)
 
+    def remark_on_private_files(self) -> str:
+        """Say which private files were not uploaded, since a node that doesn't start may need one."""
+        return remark_on_private_files(self.bundle)
+
 
 def supplies_of_nodes(system: type, classes: Mapping[str, Any], launches: Mapping[str, Launch]) -> Supplies:
     """Return the files and packages that hosts need for the node classes, which are given by role.
@@ -59,7 +64,7 @@ def supplies_of_nodes(system: type, classes: Mapping[str, Any], launches: Mappin
     packages: dict[str, str | None] = {}
     executable = getattr(system, "path", None) if is_ours(system) else None
     if isinstance(executable, Path) and not INTERPRETER.fullmatch(executable.name):
-        bundle.add(executable)  # wherever it is installed
+        bundle.add_listed(executable)  # wherever it is installed
     for role, node in classes.items():
         if can(node, WHOLE_PROGRAM):
             _check_size(folder := node.source_folder())

@@ -6,5 +6,6 @@ those of the Python and npm libraries that your adapter and programs import, as 
 and beside the program. For a sweep's finding, the log lines are those of its trial. Beside `issue.md` are the
 adapter, the plan and the logs; for a simulated run, the replay file and the code. The folder is itself a run,
 without the nodes' data. If the run has several kinds of violation, `--kind` chooses one, for both `shrink`
-and `report`. Read the files before you share them: `run.json` names paths and hosts.
+and `report`. Private files are left out, secrets are masked, and the names of your folders are hidden. The
+command and the report both say what was withheld, and a replay asks for it. The names of SSH hosts stay.
 """

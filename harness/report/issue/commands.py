@@ -16,6 +16,7 @@ from ...spec.options import run_words
 from ...spec.workload_options import options_to_repeat
 from ...store.recognise import REPLAY
 from ...support.server_settings import BUILD_SETTINGS, COMPOSE
+from ...support.user_secrets import PLACEHOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -37,7 +38,8 @@ def replay_command(record: RunRecord, folder: Path) -> str:
         return ""
     place = ["--on", NETNS] if spec.hosts else []
     builds = (str(spec.settings[name]) for name in BUILD_SETTINGS if spec.settings.get(name))
-    return shlex.join(["splitbrain", "replay", ".", *place, *allowed, *allowing(builds)])
+    public = (build for build in builds if not PLACEHOLDER.search(build))
+    return shlex.join(["splitbrain", "replay", ".", *place, *allowed, *allowing(public)])
 
 
 def run_command(record: RunRecord) -> str:

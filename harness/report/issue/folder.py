@@ -10,9 +10,11 @@ import json
 import re
 import shlex
 import shutil
+import tempfile
 import time
 from contextlib import closing
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
@@ -29,10 +31,11 @@ from ...plugins.allowed_code import CODE
 from ...runner.saved_folders import START
 from ...search.real.runs import write_plan
 from ...spec.find_code import with_copies
-from ...spec.record import RUN, RunRecord, stored_record, system_name
+from ...spec.record import RUN, RunRecord, stored_record, system_name, write_record
+from ...spec.sharing import copy_run, mask_folder, secrets_of
 from ...store.directory import RunDirectory
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
-from ...store.sharing import files_to_share
+from ...support.kept_secrets import concealed
 from ...support.node_logs import logs_of_run
 from ...support.server_settings import COMPOSE
 from ..documents import typed
@@ -45,6 +48,7 @@ from ..story.build import story_of
 from ..text import plural
 from .commands import replaced, replay_command, run_command
 from .markdown import Material, render_issue
+from .own_paths import OwnPaths
 from .scenario_steps import requests_of
 from .steps import forming_code
 
@@ -52,9 +56,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from ...spec.run_spec import RunSpec
+    from ...store.withheld import Withheld
 
 
 ISSUE = "issue.md"
+DATA = "data.tar.gz"
 ADAPTER = "adapter"
 """The folder for the source of a built-in adapter. The run itself has the user's, in `CODE`."""
 SEEN_ONCE = "The failure was seen in one run, and how often it recurs has not been measured."
@@ -75,8 +81,8 @@ exec {command}
 """
 
 
-def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) -> Path:
-    """Write the report on a run's violation, and return the path of its text. A shrunk run is preferred.
+def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) -> Withheld:
+    """Write the report on a run's violation, and return what it withholds. A shrunk run is preferred.
 
     `kind` chooses among several violations. By default it is the one for which the run was shrunk, or else
     the first.
@@ -101,60 +107,73 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
         smaller = typed(StoredVerdict, kept_verdict(example))
         if any(found.kind == kind for found in smaller.violations) and _is_shrunk_for(example, kind):
             run = example
-            verdict = smaller
-    violation = next(found for found in verdict.violations if found.kind == kind)
-    record = stored_record(run)
-    system = system_name(directory, stored_record(directory))
-    record = replace(record, spec=with_copies(record.spec, record.code, CODE))
-    starts = _starts(run, record)
     shrunk = Shrunk()
     if run.path.resolve().name == f"shrunk-{kind}":  # what `shrink` has shown holds for the plan of that run
         shrunk = typed(Shrunk, read_shrunk(run).get(kind, {}))
-    with writing(target):
+    record = stored_record(run)
+    system = system_name(directory, stored_record(directory))
+    recurrence = list(_recurrence(directory, system, kind, record.spec))
+    own_paths = OwnPaths(record, directory.path.resolve().parents[1], directory.path, target)
+    secrets = secrets_of(run.path)
+    with writing(target), tempfile.TemporaryDirectory() as folder:
+        draft = RunDirectory(Path(folder))
+        copy_run(run.path, draft.path)
+        draft.write("verdict.json", kept_verdict(run))
+        settings = own_paths.hide_in_settings(concealed(record.spec.settings))
+        if settings != record.spec.settings:
+            write_record(draft, replace(record, spec=replace(record.spec, settings=settings)))
+        _attach_struck_folders(run, shrunk.folders, draft.path)
+        # The text is made from masked files: it shortens lines, and half a secret is not recognised.
+        mask = partial(mask_folder, draft.path, secrets, partial(own_paths.hide_in_file, top=draft.path))
+        material = _material(draft, kind, system, shrunk, recurrence, withheld=mask())
+        (draft.path / ISSUE).write_text(render_issue(material), encoding="utf-8")
+        withheld = mask()
         target.mkdir(parents=True, exist_ok=True)
-        _copy_run(run.path, target)
-        attached = dict(_attach(record, target))
-        struck = _attach_struck_folders(run, shrunk.folders, starts, target)
-        attached |= {
-            f"{node}/": "its data folder after the fault, and a script that starts it" for node in struck
-        }
-        logs = _logs_of_trial(run, record, verdict)
-        material = Material(
-            system=system,
-            record=record,
-            violation=violation,
-            verdict=verdict,
-            functions=_functions(run),
-            starts=starts,
-            forming=forming_code(target / (CODE if record.code else ADAPTER)),
-            logs=logs,
-            real_story=None
-            if any(logs.values())
-            else story_of(replace(verdict, run=str(run.path)), violation),
-            recurrence=list(_recurrence(directory, system, kind, record.spec)),
-            command=replay_command(record, target),
-            command_to_vary=run_command(record),
-            requests=requests_of(run) if record.spec.scenario else (),
-            story=read_story(run.path),
-            struck_nodes=struck,
-            shrunk=shrunk,
-            attached=attached,
-        )
-        (target / ISSUE).write_text(render_issue(material), encoding="utf-8")
-    return target / ISSUE
+        for entry in draft.path.iterdir():
+            shutil.move(entry, target)
+    return withheld
+
+
+def _material(
+    run: RunDirectory, kind: str, system: str, shrunk: Shrunk, recurrence: list[str], *, withheld: Withheld
+) -> Material:
+    """Add the attachments to the report's copy of a run, and return all that its text is made from."""
+    verdict = typed(StoredVerdict, run.read("verdict.json"))
+    violation = next(found for found in verdict.violations if found.kind == kind)
+    record = stored_record(run)
+    record = replace(record, spec=with_copies(record.spec, record.code, CODE))
+    starts = _starts(run, record)
+    attached = dict(_attach(record, run.path))
+    struck = [node for node in shrunk.folders if node in starts and (run.path / node / DATA).is_file()]
+    for node in struck:
+        _write_script(node, starts[node], run.path / node, has_peers=len(starts) > 1)
+        attached[f"{node}/"] = "its data folder after the fault, and a script that starts it"
+    logs = _logs_of_trial(run, record, verdict)
+    return Material(
+        system=system,
+        record=record,
+        violation=violation,
+        verdict=verdict,
+        functions=_functions(run),
+        starts=starts,
+        forming=forming_code(run.path / (CODE if record.code else ADAPTER)),
+        logs=logs,
+        real_story=None if any(logs.values()) else story_of(replace(verdict, run=str(run.path)), violation),
+        recurrence=recurrence,
+        command=replay_command(record, run.path),
+        command_to_vary=run_command(record),
+        requests=requests_of(run) if record.spec.scenario else (),
+        story=read_story(run.path),
+        struck_nodes=struck,
+        shrunk=shrunk,
+        attached=attached,
+        withheld=list(withheld.sentences()),
+    )
 
 
 def _is_shrunk_for(example: RunDirectory, kind: str) -> bool:
     name = example.path.name.removesuffix(RUN_SUFFIX)
     return name == f"shrunk-{kind}" or not name.startswith("shrunk-")
-
-
-def _copy_run(run: Path, target: Path) -> None:
-    for path in files_to_share(run):
-        if not (run / path).stat().st_size and path.parts[0] != CODE:  # a package needs its `__init__.py`
-            continue
-        (target / path).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(run / path, target / path)
 
 
 def _attach(record: RunRecord, target: Path) -> Iterator[tuple[str, str]]:
@@ -293,24 +312,15 @@ def _starts(run: RunDirectory, record: RunRecord) -> dict[str, dict[str, Any]]:
     return portable
 
 
-def _attach_struck_folders(
-    run: RunDirectory, folders: Mapping[str, TellingFolder], starts: Mapping[str, Any], target: Path
-) -> list[str]:
-    """Add to a bug report the saved data folders that reproduce the bug, and return their nodes' names.
-
-    Each folder gets a script that starts the server on it.
-    """
-    nodes = []
+def _attach_struck_folders(run: RunDirectory, folders: Mapping[str, TellingFolder], target: Path) -> None:
+    """Add to a bug report the saved data folders that reproduce the bug."""
+    started = {path.parent.name for path in run.nodes.glob(f"*/{START}")}
     for node, folder in folders.items():
         archive = (run.path / folder.archive).resolve()
-        if node not in starts or not archive.is_file() or not archive.is_relative_to(run.path.resolve()):
-            continue
-        (target / node).mkdir()
-        with archive.open("rb") as plain, gzip.open(target / node / "data.tar.gz", "wb") as packed:
-            shutil.copyfileobj(plain, packed)
-        _write_script(node, starts[node], target / node, has_peers=len(starts) > 1)
-        nodes.append(node)
-    return nodes
+        if node in started and archive.is_file() and archive.is_relative_to(run.path.resolve()):
+            (target / node).mkdir()
+            with archive.open("rb") as plain, gzip.open(target / node / DATA, "wb") as packed:
+                shutil.copyfileobj(plain, packed)
 
 
 def _shell_word(word: str) -> str:

@@ -105,6 +105,8 @@ class Material:
     """The command that makes one real run with the same options, if there is one."""
     requests: Sequence[Request] = ()
     """The operations of a scenario."""
+    withheld: Sequence[str] = ()
+    """Sentences on the private files that were left out, and the secrets that were masked."""
 
     @property
     def race(self) -> parts.Race | None:
@@ -131,6 +133,7 @@ def render_issue(material: Material) -> str:
         "How often": map(text, material.recurrence),
         "Logs": _logs(material),
         "Attached": ["\n".join(f"- {code(name)}: {about}" for name, about in material.attached.items())],
+        "Withheld": map(text, material.withheld),
     }
     blocks = [f"# {text(title(material, witness))}", text(witness.summary)]
     for heading, paragraphs in sections.items():

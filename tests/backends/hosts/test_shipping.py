@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -12,6 +13,7 @@ from splitbrain.agent.digests import digest_of_file
 from splitbrain.agent.servers.builds import is_installed
 from splitbrain.backends.events import ServerProgram
 from splitbrain.backends.hosts.bundle import ON_HOST, Bundle, placed
+from splitbrain.backends.hosts.host_copies import remark_on_private_files
 from splitbrain.backends.hosts.packages import FIREWALL, Lack, Requirement, package_names, refuse_lacking
 from splitbrain.backends.hosts.project_modules import project_modules
 from splitbrain.backends.hosts.ssh import default_folder
@@ -302,3 +304,34 @@ def test_a_module_that_is_only_named_like_a_library_does_not_stand_for_it(tmp_pa
     bundle = Bundle([tmp_path], [])
     bundle.add(tmp_path / "shelf")
     assert project_modules(bundle) == {}
+
+
+@pytest.fixture
+def with_private_files(tmp_path):
+    subprocess.run(["git", "init", "-q", tmp_path], check=True)
+    (tmp_path / ".gitignore").write_text("*.tfstate\n*_pb2.py\nbuild\n")
+    names = ("adapter.py", "app/main.py", "app/api_pb2.py", "app/a.tfstate", "app/deploy_key", "build/db")
+    for name in (*names, "build/db.conf"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text("\x7fELF" if name == "build/db" else "")
+        (tmp_path / name).chmod(0o600 if name == "app/deploy_key" else 0o644)
+    return Bundle([tmp_path], [tmp_path / "adapter.py"])
+
+
+def test_private_files_stay_here_but_what_was_compiled_goes(with_private_files, tmp_path):
+    bundle = with_private_files
+    bundle.add_text(f"{tmp_path}/app {tmp_path}/build")
+    assert names_in(bundle, tmp_path) == {"app/main.py", "build/db"}
+    assert re.search(r"api_pb2.py \(Git ignores it\).* List in `ship`", remark_on_private_files(bundle))
+
+
+def test_a_private_file_that_a_command_names_has_to_be_listed(with_private_files, tmp_path):
+    bundle = with_private_files
+    bundle.add_listed(tmp_path)  # the whole project is not enough
+    with pytest.raises(
+        UsageError, match=r"deploy_key, which is not uploaded .* list it in the adapter's `ship`"
+    ):
+        bundle.add_word(f"--key={tmp_path}/app/deploy_key")
+    bundle.add_listed(tmp_path / "app/deploy_key")
+    bundle.add_listed(tmp_path / "build")
+    assert {"app/deploy_key", "build/db.conf"} < names_in(bundle, tmp_path)

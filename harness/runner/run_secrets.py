@@ -1,0 +1,32 @@
+"""Collects the secrets that a run's nodes may print, so that they can be masked when it ends."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..spec.run_code import folders_of, private_programs
+from ..support.kept_secrets import known_secrets
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ..agent.launch import Launch
+    from ..spec.record import RunRecord
+    from ..support.user_secrets import Secrets
+    from .prepare import Prepared
+
+
+def secrets_of_run(prepared: Prepared, record: RunRecord) -> Secrets:
+    """Return the user's secrets, with those of the run's settings and of the private files that it names."""
+    secrets = known_secrets(folders_of(record.code))
+    for file in private_programs(prepared.resolved, prepared.programs):
+        secrets.add_private_file(file)
+    return secrets
+
+
+def add_secrets_of_nodes(secrets: Secrets, launches: Mapping[str, Launch]) -> None:
+    """Add the secrets in the nodes' commands, files and variables, such as those of a compose project."""
+    for launch in launches.values():
+        secrets.add_variables(launch.get("environment", {}))
+        for text in (" ".join(launch.get("start", ())), *launch.get("files", {}).values()):
+            secrets.add_assigned(text)

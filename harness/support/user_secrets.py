@@ -1,0 +1,216 @@
+"""Finds the user's secrets, and masks them in texts and bytes.
+
+A secret is the value of a variable or setting whose name says so, the password of a URL, a private key, or a
+random-looking word in a private file such as `.env`. These values are none, whatever their name: one of under
+six characters, a path, and a password that everybody knows, such as `postgres`.
+
+A secret that is a plain word or a number is weak: it may also occur by chance. So it is masked only where
+it stands alone, and never in code or in the data of a history.
+"""
+
+from __future__ import annotations
+
+import html
+import json
+import os
+import re
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+from urllib.parse import quote, unquote
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from mmap import mmap
+    from pathlib import Path
+
+MIN_SECRET_CHARACTERS = 6
+MAX_FILE_BYTES = 1 << 20
+"""Secrets are taken from so much of a private file."""
+WELL_KNOWN = re.compile(
+    r"(my|test)?(password|secret)|postgres(ql)?|splitbrain|minioadmin|mariadb|mongodb|rabbitmq|valkey|guest"
+    r"|changeme|example|default|(en|dis)abled|required|[*x]+|.*\[secret .*|[$%{<].*",
+    re.IGNORECASE,
+)
+"""Default passwords, switches, masks, and the variables of templates."""
+VARIABLE = re.compile(
+    r"(?!.*[-_](file|path|dir|name|id|ttl|prefix|size|length|type)$)"
+    r".*(password|passwd|passphrase|secret|token|credentials?|(api|access)key|(?<![a-z])(pass|key)|_pwd)"
+    r"([-_.].*)?",
+    re.IGNORECASE,
+)
+SETTING = re.compile(
+    r"(.*[-_.])?(pass|token|(api|access|secret|private|licen[cs]e)[-_]?key)"
+    r"|.*(password|passwd|passphrase|secret|credentials?|requirepass)",
+    re.IGNORECASE,
+)
+"""Narrower than `VARIABLE`, since in a database's settings a key is rarely a secret."""
+PLACEHOLDER = re.compile(r"\[secret ([\w.-]+)(?: ([0-9a-f]{12}))?\]")
+"""What stands for a secret: its name, and its number in this user's state folder if it is kept there."""
+
+_WEAK = re.compile(r"[A-Za-z]{1,15}|[\d.]+")
+_RANDOM = re.compile(r"(?=.*\d)(?=.*[A-Za-z])[\w+/=-]{16,}")
+_URL_PASSWORD = re.compile(rb"""://[^/@\s:"']*:([^/@\s"'<>]+)@""")
+_PRIVATE_KEY = re.compile(rb"-----BEGIN [A-Z ]*PRIVATE KEY-----([\w\s+/=\\:,-]{40,}?)-----END ")
+_ASSIGNMENT = re.compile(
+    r"""(?:(?<![\w.-])([\w.-]+)["']?[ \t]*[=:]|(?<![\w-])--([\w-]+)(?:[ \t]|",))[ \t]*"""
+    r"""(?:"([^"\n]*)"|'([^'\n]*)'|([^\s"']+))"""
+)
+"""As in `NAME=value`, `name = "value"`, `"name": "value"` and `--name value`."""
+_PART_OF_A_WORD = re.compile(rb"[\w/-]")
+
+
+class Place(NamedTuple):
+    """Where a secret stands in some bytes, and the placeholder for it."""
+
+    start: int
+    end: int
+    placeholder: str
+
+
+class Secrets:
+    """Some secrets, each with its own placeholder. So texts that differ still differ once they are masked."""
+
+    def __init__(self) -> None:
+        self.placeholders: dict[str, str] = {}
+        """By secret."""
+        self.masked: set[str] = set()
+        """The names of the secrets that have been masked so far."""
+        self._forms: dict[bytes, str] = {}
+
+    def add(self, name: str, value: str, number: str = "") -> None:
+        """Add a value that is known to be a secret, also as a URL, JSON, HTML or Markdown would escape it."""
+        if value in self.placeholders or len(value) < MIN_SECRET_CHARACTERS or WELL_KNOWN.fullmatch(value):
+            return
+        in_html = html.escape(value)
+        escaped = (
+            *(quote(os.fsencode(value), ""), json.dumps(value)[1:-1], repr(value)[1:-1], in_html),
+            in_html.replace("&quot;", "&#34;").replace("&#x27;", "&#39;"),
+            re.sub(r"([\\`*_\[\]<>|~&#!])", r"\\\1", value),
+        )
+        for form in dict.fromkeys((value, *escaped)):
+            if os.fsencode(form) not in self._forms:
+                self._forms[os.fsencode(form)] = self._new_placeholder(name, number * (form == value))
+        self.placeholders[value] = self._forms[os.fsencode(value)]
+
+    def add_variables(self, variables: Mapping[str, object], names: re.Pattern[str] = VARIABLE) -> None:
+        """Add the values of the variables whose `names` say that they are secret, and passwords of URLs."""
+        for name, value in variables.items():
+            if isinstance(value, str):
+                self.add_passwords_of_urls(value, name)
+                if names.fullmatch(name) and not _is_place(value):
+                    self.add(name, value)
+
+    def add_passwords_of_urls(self, text: str, name: str = "password") -> None:
+        for password in map(os.fsdecode, _URL_PASSWORD.findall(os.fsencode(text))):
+            self.add(name, password)
+            self.add(name, unquote(password))
+
+    def add_assigned(self, text: str) -> None:
+        """Add the secrets that a command or a campaign's file gives to options, settings or URLs."""
+        text = PLACEHOLDER.sub("*", text)
+        self.add_passwords_of_urls(text)
+        for name, value in _assignments(text):
+            self.add_variables({name: value}, SETTING)
+
+    def add_private_file(self, file: Path) -> None:
+        """Add the secrets of a file such as `.env` or a key, if it can be read."""
+        with suppress(OSError, ValueError):
+            with file.open("rb") as stream:
+                text = stream.read(MAX_FILE_BYTES).decode()
+            for name, value in _assignments(text):
+                self.add_variables({name: value})
+                if _RANDOM.fullmatch(value) and not _is_place(value):
+                    self.add(name, value)
+            for line in filter(_RANDOM.fullmatch, text.splitlines()):
+                self.add(file.name, line)
+
+    def find(self, data: bytes | mmap, *, is_strict: bool = False) -> list[Place]:
+        """Return where secrets stand, in order and without overlaps.
+
+        With `is_strict`, only the secrets that can't be there by chance and have their own placeholder.
+        """
+        found = [
+            Place(start, start + len(form), placeholder)
+            for form, placeholder in self._forms.items()
+            for start in _starts(form, data, is_strict=is_strict)
+        ]
+        if not is_strict:
+            for pattern, name in ((_URL_PASSWORD, "password"), (_PRIVATE_KEY, "private-key")):
+                unknown = (each for each in pattern.finditer(data) if not _is_well_known(each[1]))
+                found += [Place(*each.span(1), f"[secret {name}]") for each in unknown]
+        places: list[Place] = []
+        for place in sorted(found, key=lambda place: (place.start, -place.end)):
+            if not places or place.start >= places[-1].end:
+                places.append(place)
+            elif place.end > places[-1].end:
+                places.append(place._replace(start=places[-1].end))
+        return places
+
+    def mask(self, text: str, *, is_strict: bool = False) -> str:
+        """Return a text with a placeholder for each secret. `is_strict` is as for `find`."""
+        data = text.encode("utf-8", "surrogatepass")
+        pieces = []
+        end = 0
+        for place in self.find(data, is_strict=is_strict):
+            pieces += [data[end : place.start], place.placeholder.encode()]
+            end = place.end
+            self.masked.add(name_in(place.placeholder))
+        return b"".join([*pieces, data[end:]]).decode("utf-8", "surrogatepass") if pieces else text
+
+    def mask_code(self, text: str) -> str:
+        """Return a source file masked as with `is_strict`, and without a weak password in a URL."""
+        passwords = (os.fsdecode(found) for found in _URL_PASSWORD.findall(os.fsencode(text)))
+        for password in filter(self.placeholders.__contains__, passwords):
+            text = text.replace(f":{password}@", self.mask(f":{password}@"))
+        return self.mask(text, is_strict=True)
+
+    def overwrite(self, data: mmap) -> None:
+        """Overwrite each secret in a log with stars, which keeps the offsets."""
+        for start, end, placeholder in self.find(data):
+            data[start:end] = re.sub(rb"[^\n]", b"*", data[start:end])
+            self.masked.add(name_in(placeholder))
+
+    def _new_placeholder(self, name: str, number: str) -> str:
+        name = re.sub(r"[^\w.-]", "-", name).lstrip("-")
+        if number:
+            return f"[secret {name} {number}]"
+        taken = set(self._forms.values())
+        names = (f"[secret {name}{f'.{count}' * (count > 1)}]" for count in range(1, len(taken) + 2))
+        return next(placeholder for placeholder in names if placeholder not in taken)
+
+
+def name_in(placeholder: str) -> str:
+    """Return the name of the secret that a placeholder stands for."""
+    return re.sub(r"\.\d+$", "", placeholder.strip("[]").split()[1])
+
+
+def is_weak(secret: str) -> bool:
+    return _WEAK.fullmatch(secret) is not None
+
+
+def _is_well_known(password: bytes) -> bool:
+    return WELL_KNOWN.fullmatch(password.decode(errors="replace")) is not None
+
+
+def _is_place(value: str) -> bool:
+    """Return whether a value only says where a secret is. A key in Base64 may begin with a slash too."""
+    top = re.match(r"/[^/]+", value)
+    return "://" in value or value.startswith(("./", "~/")) or bool(top and os.access(top[0], os.F_OK))
+
+
+def _assignments(text: str) -> Iterator[tuple[str, str]]:
+    for name, option, *values in _ASSIGNMENT.findall(text):
+        value = "".join(values)
+        yield name or option, value
+        yield from _assignments(value) if "://" not in value and len(value) < 1000 else ()
+
+
+def _starts(secret: bytes, data: bytes | mmap, *, is_strict: bool) -> Iterator[int]:
+    may_be_chance = is_weak(secret.decode(errors="replace"))
+    start = -1 if may_be_chance and is_strict else data.find(secret, 0)
+    while start >= 0:
+        end = start + len(secret)
+        neighbours = data[max(start - 1, 0) : start] + data[end : end + 1]
+        if not (may_be_chance and _PART_OF_A_WORD.search(neighbours)):
+            yield start
+        start = data.find(secret, end)
