@@ -1,4 +1,4 @@
-"""The simulated runs that the last releases stored take exactly the same steps today."""
+"""The simulated runs that releases stored take exactly the same steps today."""
 
 import pytest
 
@@ -6,14 +6,17 @@ from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.record import stored_record
 from splitbrain.spec.resolve import resolve
 from splitbrain.store.directory import RunDirectory
-from tests.releases.records import last_releases, unpacked
+from tests.releases.samples import RELEASES, unpacked
+
+OLDEST = "9fb834e"
+"""The first release whose runs still take the same steps. Older ones open, but may take others."""
 
 
 @pytest.mark.slow
 @pytest.mark.every_push
-@pytest.mark.parametrize("release", last_releases(3))
-def test_a_stored_run_repeats_its_trace(release, tmp_path):
-    runs = sorted(unpacked(release, tmp_path).glob("store/*/2*/run.json"))
+def test_a_stored_run_repeats_its_trace(tmp_path):
+    folders = [unpacked(release, tmp_path / release) for release in RELEASES[RELEASES.index(OLDEST) :]]
+    runs = sorted(run for folder in folders for run in folder.glob("store/*/2*/run.json"))
     stored = {}
     repeated = {}
     for run in runs:
@@ -22,5 +25,5 @@ def test_a_stored_run_repeats_its_trace(release, tmp_path):
         if is_built_in and record.outcome and record.outcome.trace:
             stored[run.parent.name] = record.outcome.trace
             repeated[run.parent.name] = simulate(record.spec, resolve(record.spec), trace=True).trace.digest()
-    assert len(stored) >= 5
+    assert len(stored) >= 8
     assert repeated == stored

@@ -1,10 +1,10 @@
-"""The names that the manual of a release taught keep their meaning, and give no warning."""
+"""The old names in stored copies of users' code keep their meaning, and none is ignored."""
 
 from itertools import product
 
 import pytest
 
-from splitbrain import systems
+from splitbrain import servers, systems
 from splitbrain.spec.resolve import resolve_parts
 from splitbrain.systems.earlier_names import attribute_of
 from splitbrain.systems.kv import KvSystem
@@ -126,3 +126,9 @@ def test_a_message_unpacks_as_it_did_when_the_name_of_the_list_was_taught(name, 
     with Cluster(Mine) as cluster:
         cluster.call("put", "x", "a")
     assert set(heard) == {(fields, True)}
+
+
+def test_the_adapters_node_is_found_by_its_earlier_name_and_a_misspelt_one_is_not():
+    assert servers.Node is servers.ServerNode
+    assert not hasattr(servers, "Nod")
+    assert not hasattr(systems, "Promis")
