@@ -1,26 +1,43 @@
 """The result types of checkers: plain data, without rendering.
 
 A verdict is `True` (with evidence), `False` (with proof) or `"unknown"` (with the budget that ended the
-search). Invalid outranks unknown, which outranks valid.
+search). Invalid outranks unknown, which outranks valid. A result is true only if it is valid, so compare it
+with None to ask whether there is one.
 """
 
 from __future__ import annotations
 
-import ast
-import linecache
-import os
-import sys
-import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
-
-if TYPE_CHECKING:
-    from types import FrameType
+from enum import StrEnum
+from typing import Any, Literal, TypeAlias
 
 Valid: TypeAlias = Literal["unknown"] | bool
 Certificate: TypeAlias = Mapping[str, Any]
 """A JSON-native proof that `splitbrain verify` re-checks; see `checkers/verifier`."""
+
+
+class _Undecided(StrEnum):
+    """Equal to "unknown", but false, so that `assert result.valid` fails for an undecided check."""
+
+    UNKNOWN = "unknown"
+
+    def __bool__(self) -> bool:
+        return False
+
+    def __repr__(self) -> str:
+        return repr(self.value)
+
+
+def false_unless_valid(result: object, name: str) -> None:
+    """Make the field `name` of a frozen result false if it is "unknown"."""
+    if getattr(result, name) == "unknown":
+        object.__setattr__(result, name, _Undecided.UNKNOWN)
+
+
+def as_json(valid: Valid) -> Valid:
+    """Return a verdict as one of JSON's own values."""
+    return "unknown" if valid == "unknown" else valid
 
 
 @dataclass(frozen=True)
@@ -69,62 +86,11 @@ class CheckResult:
     is_overruled: bool = False
     """Whether the result is unknown because a second check disproved the violation that was found."""
 
+    def __post_init__(self) -> None:
+        false_unless_valid(self, "valid")
+
     def __bool__(self) -> bool:
-        return truth_of(self.valid, "result.valid", self.reason)
-
-
-def truth_of(valid: Valid, field_name: str, reason: str) -> bool:
-    """Return the truth value of a result object, which is always True, but object if it isn't valid.
-
-    Programs for earlier releases may write `if result:` to tell a result from None. So a result that is not
-    valid can't simply be false, since they would overlook it. But `assert result` must not hide a failure
-    either.
-
-    Under pytest, this function therefore raises `AssertionError` for such a result. Under unittest it does so
-    only within an assertion, since earlier releases let `if result:` pass there. Anywhere else it gives a
-    warning.
-    """
-    caller = sys._getframe(2)  # noqa: SLF001  as `warnings` finds it
-    if valid is True or caller.f_globals.get("__name__", "").startswith("splitbrain."):
-        return True
-    message = f"{'UNKNOWN' if valid else 'INVALID'}: {reason}"
-    advice = f"To test the verdict without raising this error, write `{field_name} is True`."
-    is_under_pytest = "pytest" in sys.modules and "PYTEST_CURRENT_TEST" in os.environ
-    if is_under_pytest or (_is_under_unittest(caller) and _is_asserting(caller)):
-        raise AssertionError(f"{message}\n{advice}")
-    warnings.warn(
-        f"This result counts as true, although it is {message} Write `{field_name} is True`.", stacklevel=3
-    )
-    return True
-
-
-def _is_under_unittest(frame: FrameType | None) -> bool:
-    """Return whether a method of a `TestCase` is on the stack. In a coroutine, unittest's own are not."""
-    test_case = getattr(sys.modules.get("unittest"), "TestCase", ())
-    while frame is not None:
-        if isinstance(frame.f_locals.get("self"), test_case):
-            return True
-        frame = frame.f_back
-    return False
-
-
-def _is_asserting(frame: FrameType) -> bool:
-    """Return whether a frame is `assertTrue`, or is evaluating an `assert` or an argument of that."""
-    if frame.f_globals.get("__name__") == "unittest.case":
-        return True
-    try:
-        module = ast.parse("".join(linecache.getlines(frame.f_code.co_filename, frame.f_globals)))
-    except SyntaxError:  # the file has been edited since it was loaded
-        return False
-    return any(
-        node.lineno <= frame.f_lineno <= (node.end_lineno or node.lineno)
-        for node in ast.walk(module)
-        if isinstance(node, ast.Assert) or (isinstance(node, ast.Call) and _calls_assert_true(node))
-    )
-
-
-def _calls_assert_true(call: ast.Call) -> bool:
-    return isinstance(call.func, ast.Attribute) and call.func.attr == "assertTrue"
+        return self.valid is True
 
 
 def worst(verdicts: Sequence[Valid]) -> Valid:

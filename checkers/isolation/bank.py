@@ -35,9 +35,9 @@ def check_bank(history: History, model: Model, level: str, initial: Any, budget:
     if linear.valid is True:
         return replace(linear, checker=level)
     found = _wrong_total(history, initial)
-    totals = found and check_linearizable(history, BankTotal(), initial=initial, budget=budget)
+    totals = check_linearizable(history, BankTotal(), initial=initial, budget=budget) if found else None
     # The search over totals gives the certificate, and is a second opinion on the sums.
-    if not found or not totals or totals.valid is True or "G-single" not in levels.forbidden(level):
+    if not found or totals is None or totals.valid is True or "G-single" not in levels.forbidden(level):
         reason = (
             f"The level {level} can't be decided, because balances don't show which transfers a read saw. "
             f"The history is not strictly serializable: {linear.reason}"

@@ -110,10 +110,9 @@ def check_isolation(
 
         is_real = opinion(inference, model, consistency, assume, verdict.violations[0], budget)
         # One of the two is wrong, and only a search could say which.
-        verdict = (
-            verdict if is_real else CheckResult(consistency, "unknown", METHOD, OVERRULED, is_overruled=True)
-        )
-    if is_real and inference is not None:
+        if is_real is False:
+            verdict = CheckResult(consistency, "unknown", METHOD, OVERRULED, is_overruled=True)
+    if is_real is not False and inference is not None:
         holds: str | None = ""
         with suppress(BudgetExceeded), checking(watch.look):
             holds = _strongest_holding(inference, consistency, verdict.violations, model.name)
@@ -158,7 +157,7 @@ def _decide(inference: Inference, consistency: str, model: str, most_reordered: 
     if is_sound:
         if not levels.implied(consistency) & {"serializable", "repeatable-read"}:
             inference = inference.for_snapshots()
-        if explained := _explain(inference, consistency, model):
+        if (explained := _explain(inference, consistency, model)) is not None:
             return explained
     if consistency in DIRTY_READ_LEVELS:
         inference = inference.allowing_dirty_reads()
@@ -174,7 +173,7 @@ def _decide(inference: Inference, consistency: str, model: str, most_reordered: 
         # After a lost update the order of versions is arbitrary, and so is any cycle in it.
         elif not undecided and not (violations and inference.forked):
             for reordered in _reorderings(inference, consistency, most_reordered):
-                if is_sound and (explained := _explain(reordered, consistency, model)):
+                if is_sound and (explained := _explain(reordered, consistency, model)) is not None:
                     return explained
     except NoOrderError as found:
         violations += found.reasons

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ..result import Valid, truth_of
+from ..result import Valid, false_unless_valid
 
 
 @dataclass(frozen=True)
@@ -22,8 +22,11 @@ class Verification:
     limited: bool = False
     """Whether more time or memory might have decided whether the certificate is correct."""
 
+    def __post_init__(self) -> None:
+        false_unless_valid(self, "holds")
+
     def __bool__(self) -> bool:
-        return truth_of(self.holds, "verification.holds", self.reason)
+        return self.holds is True
 
 
 def plural(count: int, noun: str) -> str:

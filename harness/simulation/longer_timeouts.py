@@ -139,7 +139,7 @@ def _judge_repeats(earlier: Sequence[FinishedRun], last: FinishedRun, second_run
     for repeat in (*earlier, last):
         judgement = judge_run(repeat, timeout=CHECK_TIMEOUT)
         others = (check for check in judgement.checks if check.checker not in CHECKS_OF_OUTAGES)
-        if wrong := next((check for check in others if check.violations), None):
+        if (wrong := next((check for check in others if check.violations), None)) is not None:
             return Repeat(replace(second_run, other_failure=wrong.reason), repeat.spec)
         if not second_run.other_outage:
             objection = _first_objection(judgement, has_longer_timeouts_throughout=repeat is last)
