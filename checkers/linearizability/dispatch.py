@@ -57,7 +57,6 @@ class Fast(NamedTuple):
 
 SEARCHES: Mapping[str, str] = {
     "priced": f"{__package__}.search.lagrangian.pricing:decide",
-    "depth-first": f"{__package__}.search.depth_first:decide",
     "by-number": f"{__package__}.search.by_number:decide",
     "graph": f"{__package__}.search.plain_graph:decide",
 }

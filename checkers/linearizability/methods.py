@@ -6,8 +6,7 @@ With `--verbose` a verdict says what decided it, as in "valid by zones":
     zones                      Registers whose values are written once, decided by sorting.
     queues, stacks, sets, ...  The near-linear algorithm of that model (`--method fast`).
     configurations             A breadth-first search of all possible orders, for any model.
-    depth-first                A depth-first search for one legal order.
-    graph                      The plain form of those searches, which builds their whole graph with networkx.
+    graph                      The plain form of that search, which builds its whole graph with networkx.
     greedy                     A quick search for one legal order among many clients. It never refutes.
     optimistic                 A search for one legal order that assumes that most timeouts took effect soon
                                or never. It never refutes.
@@ -19,5 +18,5 @@ With `--verbose` a verdict says what decided it, as in "valid by zones":
     healthy spans              Whether clients were served whenever enough nodes were healthy.
 """
 
-METHODS = ("auto", "fast", "priced", "configurations", "depth-first", "graph")
+METHODS = ("auto", "fast", "priced", "configurations", "graph")
 """The algorithms that can be forced; "fast" is the near-linear algorithm of the data type."""

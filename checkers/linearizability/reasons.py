@@ -14,7 +14,7 @@ from .outcome import KeyOutcome, Undecided
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-SEARCHES = ("configurations", "depth-first", "optimistic")
+SEARCHES = ("configurations", "optimistic")
 """The algorithms that go from one return to the next, and record how many they have passed."""
 
 

@@ -1,7 +1,7 @@
 """Has the general search confirm what a fast algorithm refuted.
 
 A fast algorithm rests on a proof about one data type, and a mistake in it would convict a correct system. The
-general searches know only the model's `step`. They get the witness, which is small, so this costs little.
+general search knows only the model's `step`. It gets the witness, which is small, so this costs little.
 An argument that spans the whole key goes to the verifier instead.
 """
 
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...budget import Budget, with_grace
 from ..outcome import Refutation, Undecided
-from ..search import configuration_graph, depth_first
+from ..search import configuration_graph
 from .witness import CANDIDATE_CONFIGURATIONS, Witness
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ...models import Model
 
-GENERAL = frozenset({"configurations", "depth-first", "priced", "graph"})
+GENERAL = frozenset({"configurations", "priced", "graph"})
 CONFIGURATIONS_PER_CALL = 4
 LARGE_WITNESS_CALLS = 200
 LARGE_WITNESS_SECONDS = 1.0
@@ -40,11 +40,8 @@ def is_confirmed(witness: Witness, model: Model, initial: Any, budget: Budget) -
     most = CANDIDATE_CONFIGURATIONS + CONFIGURATIONS_PER_CALL * len(witness.members)
     if len(witness.members) > LARGE_WITNESS_CALLS:
         budget = budget.sooner(LARGE_WITNESS_SECONDS)
-    for search in (configuration_graph, depth_first):
-        outcome = search.decide(calls, kinds, model, initial, budget.part(configurations=most))
-        if not isinstance(outcome, Undecided):
-            return isinstance(outcome, Refutation)
-    return None
+    outcome = configuration_graph.decide(calls, kinds, model, initial, budget.part(configurations=most))
+    return None if isinstance(outcome, Undecided) else isinstance(outcome, Refutation)
 
 
 def is_verified(certificate: Mapping[str, Any], history: History, budget: Budget) -> bool | None:

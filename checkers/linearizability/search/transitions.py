@@ -5,7 +5,7 @@ grow only with what is visited, since queues, counters and appends have unbounde
 has a lens, states that no call of the key can distinguish are merged.
 
 Before a search, `canonical` merges interchangeable calls into one kind (pruning 6 of
-`search/configuration_graph.py`). The depth-first search and pricing do the same.
+`search/configuration_graph.py`). Pricing does the same.
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ from splitbrain.checkers.linearizability import dispatch
 from splitbrain.checkers.linearizability.fast import registers, transactions_by_key
 from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation, Undecided
-from splitbrain.checkers.linearizability.search import configuration_graph, depth_first
+from splitbrain.checkers.linearizability.search import configuration_graph
 from splitbrain.checkers.linearizability.search.compiled import run
 from splitbrain.checkers.linearizability.search.lagrangian import pricing, relaxed_graph
 from splitbrain.checkers.models import BUILT_IN
@@ -24,7 +24,7 @@ from tests.checkers.differential.small_histories import CLIENTS, MOST
 MODELS = {model.name: model for model in BUILT_IN}
 CHOSEN = "auto"
 """What the dispatcher chooses."""
-WHOLE = (CHOSEN, "configurations", "depth-first")
+WHOLE = (CHOSEN, "configurations")
 """They decide everything."""
 TRANSITIONS = 400
 """The compiled search leaves a history where the model reaches more states than so many transitions find."""
@@ -63,7 +63,6 @@ def algorithms_of(model):
         "necessary-conditions": _necessary,
         "zones": lambda calls, kinds, _model, _initial: registers.decide(calls, kinds, Watch(Budget())),
         "configurations": lambda *key: configuration_graph.decide(*key, Budget()),
-        "depth-first": lambda *key: depth_first.decide(*key, Budget()),
         "kernel": _kernel,
         "priced": lambda *key: pricing.decide(*key, Budget()),
     }

@@ -111,7 +111,6 @@ def nothing_is_used(*_):
 BROKEN = {
     "zones": ("register, unique values", zones, "compare_blocks", anything_goes),
     "configurations": ("cas-register", crashed_calls.Supply, "runs", nothing_is_used),
-    "depth-first": ("queue", crashed_calls.Supply, "runs", nothing_is_used),
 }
 """By algorithm: a data type on which it is seen to lack a rule, and what the rule is replaced by."""
 

@@ -278,7 +278,7 @@ def test_a_long_chain_of_cas_is_refuted_with_few_of_its_calls(small):
     assert verify(result.certificate, build_history(small.sequence(*calls, ("read", 200)))).holds is True
 
 
-@pytest.mark.parametrize("method", ["auto", "depth-first", "configurations"])
+@pytest.mark.parametrize("method", ["auto", "configurations"])
 @pytest.mark.parametrize("seed", range(6))
 def test_calls_in_arrays_get_the_verdict_of_calls_in_lists(seed, method, monkeypatch):
     from splitbrain.checkers.linearizability import normalising

@@ -11,7 +11,7 @@ from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation, Undecided
-from splitbrain.checkers.linearizability.search import choose, configuration_graph, depth_first
+from splitbrain.checkers.linearizability.search import choose, configuration_graph
 from splitbrain.checkers.linearizability.search.compiled import greedy, run
 from splitbrain.checkers.models import BUILT_IN, ILLEGAL, CasRegister, Model
 from splitbrain.checkers.verifier.verify import verify
@@ -117,21 +117,19 @@ def _agrees(small, algorithm, model, lines):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("algorithm", [run.decide, depth_first.decide], ids=["kernel", "depth-first"])
 @pytest.mark.parametrize("part", range(4))
-def test_both_agree_with_brute_force_and_refute_where_the_plain_walk_does(small, algorithm, part):
+def test_it_agrees_with_brute_force_and_refutes_where_the_plain_walk_does(small, part):
     refuted = sum(
-        _agrees(small, algorithm, *_draw(small, seed)) for seed in range(part * 2000, part * 2000 + 1500)
+        _agrees(small, run.decide, *_draw(small, seed)) for seed in range(part * 2000, part * 2000 + 1500)
     )
     assert refuted > 50
 
 
 @pytest.mark.seeds(seconds=60)
-def test_both_agree_with_brute_force_on_new_histories(small, seeds):
+def test_it_agrees_with_brute_force_on_new_histories(small, seeds):
     for seed in seeds:
         model, lines = _draw(small, seed)
         _agrees(small, run.decide, model, lines)
-        _agrees(small, depth_first.decide, model, lines)
 
 
 def _counted(rng, model, operations):
@@ -171,7 +169,7 @@ def test_any_model_with_few_states_is_walked_by_its_table(model):
         for calls in columns.keys:
             outcomes = [
                 algorithm(calls, columns.kinds, model(), 0, Budget())
-                for algorithm in (run.decide, configuration_graph.decide, depth_first.decide)
+                for algorithm in (run.decide, configuration_graph.decide)
             ]
             assert len({type(outcome) for outcome in outcomes}) == 1
             refuted += isinstance(outcomes[0], Refutation)
@@ -207,17 +205,17 @@ def _queued(width, count):
 
 
 @pytest.mark.costly
-def test_depth_first_finds_a_linearization_where_the_walk_has_too_many_configurations():
+def test_a_linearization_is_found_where_the_walk_has_too_many_configurations():
     result = check_linearizable(build_history(_queued(9, 18)), Queue)
     assert result.valid is True
-    assert result.method == "depth-first"
+    assert result.method == "optimistic"
 
 
-def test_depth_first_refutes_with_the_cut_when_it_has_tried_every_order():
+def test_the_walk_refutes_with_the_cut_when_it_has_tried_every_order():
     lines = [*_queued(3, 6), {"process": 9, "type": "invoke", "f": "dequeue"}]
     history = build_history([*lines, {"process": 9, "type": "ok", "f": "dequeue", "value": 1}])
     columns = normalise(history, Queue(), (), keyed=False)
-    outcome = depth_first.decide(columns.keys[0], columns.kinds, Queue(), (), Budget())
+    outcome = configuration_graph.decide(columns.keys[0], columns.kinds, Queue(), (), Budget())
     assert isinstance(outcome, Refutation)
     assert (outcome.cut.stuck, outcome.cut.states, outcome.cut.open) == (12, ((),), (12,))
 
@@ -278,12 +276,12 @@ def test_many_clients_on_few_values_are_decided_and_proved(clients):
 
 
 @pytest.mark.costly
-def test_histories_too_wide_for_the_plain_walk_are_refuted_alike_by_kernel_and_depth_first():
+def test_wide_histories_are_refuted_alike_by_the_kernel_and_the_plain_walk():
     refuted = 0
     for seed in range(40):
         history = build_history(busy_lines(random.Random(seed), 60, 8, crashed=5, corrupt=3))
         columns = normalise(history, CasRegister(), 0, keyed=False)
-        algorithms = (run.decide, configuration_graph.decide, depth_first.decide)
+        algorithms = (run.decide, configuration_graph.decide)
         outcomes = [
             algorithm(columns.keys[0], columns.kinds, CasRegister(), 0, Budget(10))
             for algorithm in algorithms

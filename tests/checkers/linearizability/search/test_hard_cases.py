@@ -16,7 +16,7 @@ from splitbrain.checkers.budget import Budget, Watch
 from splitbrain.checkers.linearizability.fast import registers
 from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation
-from splitbrain.checkers.linearizability.search import configuration_graph, depth_first
+from splitbrain.checkers.linearizability.search import configuration_graph
 from splitbrain.checkers.linearizability.search.compiled import run
 from splitbrain.checkers.linearizability.search.lagrangian import pricing
 from splitbrain.checkers.linearizability.search.lagrangian.bounded_search import (
@@ -66,7 +66,7 @@ def test_each_algorithm_that_decides_is_right(small, case):
         outcomes.append(registers.refute(calls, kinds, Watch(Budget())))
     outcomes += [
         search.decide(calls, kinds, model, None, Budget(configurations=50_000))
-        for search in (configuration_graph, depth_first, run)
+        for search in (configuration_graph, run)
     ]
     # A built-in model has tables that are made for it. A subclass gets those that any model gets.
     own_model = type("Own", (type(model),), {})()
