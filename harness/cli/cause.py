@@ -1,4 +1,4 @@
-"""`splitbrain explain` for a simulated failure: shows its story, its suspect lines of code, or its cause."""
+"""`splitbrain explain` for a simulated failure: shows its story with the lines of code, or its cause."""
 
 from __future__ import annotations
 
@@ -29,7 +29,6 @@ def explain_simulated(
     page: Path | None,
     seconds: float | None,
     json_output: bool,
-    lines: bool = True,
 ) -> int:
     """Explain a failing replay file or simulated run.
 
@@ -44,9 +43,7 @@ def explain_simulated(
         with Progress() as shown:
             if cause:
                 told = explain.by_cause(case, file, seconds, shown.futures)
-            elif lines or json_output:
-                told = explain.by_lines(case, file, seconds)
-            else:  # the ranking misses more often than not (`benchmarks/lines.py`)
+            else:
                 told = explain.by_story(case, file)
     except UsageError as error:
         raise UsageError(f"{file}: {error}") from error

@@ -15,7 +15,7 @@ from ..store.directory import RunDirectory, is_run, without_latest
 from .check import answer
 from .check_options import check_options, file_options
 from .help import OptionsByTopic
-from .options import PATH, emit, json_option
+from .options import PATH, Duration, emit, json_option
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -35,12 +35,12 @@ if TYPE_CHECKING:
 @click.option(
     "--lines",
     is_flag=True,
-    help=("Tell a simulated failure step by step, and guess which lines of code are at fault."),
+    help="Tell a simulated failure step by step, with the line of code behind each deciding event.",
 )
 @click.option("--key", metavar="K", help="List the operations on this key instead, with node and error.")
 @click.option(
     "--around",
-    type=float,
+    type=Duration(min=0),
     metavar="S",
     help=("With --key: list only the operations around this second of the run."),
 )
@@ -81,7 +81,6 @@ def explain(
             page=witness,
             seconds=seconds,
             json_output=json_output,
-            lines=lines,
         )
     from ..report.explanation import paragraph, render_explanation
 

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..diagnosis.cause.locate import SECONDS, locate, trace_lines
+from ..diagnosis.cause.locate import trace_lines
 from ..diagnosis.cause.search import DEFAULT_TIME, find_cause
 from ..errors import UsageError, writing
 from ..replay.file import Replay, write_replay
@@ -39,28 +39,16 @@ class Explanation(NamedTuple):
 
 
 def by_story(case: RunSpec, file: Path) -> Explanation:
-    """Explain a simulated failure by its story and the code that handled its key events. There is no JSON.
+    """Explain a simulated failure by its story and the code that handled its key events.
+
+    The JSON document is the run's verdict, with these added.
 
     Raises:
         UsageError: the case can't be run, or shows no violation.
     """
     located = trace_lines(case)
-    path = shlex.quote(str(file))
     if not located.assessment.violations:
         raise UsageError("it violates no property, so there is nothing to explain.")
-    hints = (
-        f"A guess at where to look: splitbrain explain {path} --lines\n"
-        f"When it became inevitable: splitbrain explain {path} --cause"
-    )
-    return Explanation(f"{render_located(located, with_places=False)}\n{hints}", {})
-
-
-def by_lines(case: RunSpec, file: Path, seconds: float | None) -> Explanation:
-    """Explain a simulated failure by its story and the most suspicious lines of code (`explain --lines`).
-
-    The JSON document is the run's verdict, with these results added.
-    """
-    located = locate(case, seconds=seconds or SECONDS)
     hint = f"When it became inevitable: splitbrain explain {shlex.quote(str(file))} --cause"
     verdict = conclude(located.assessment.checks).to_json()
     return Explanation(f"{render_located(located)}\n{hint}", {**verdict, **located_to_json(located)})

@@ -61,12 +61,11 @@ def test_a_replay_file_is_explained_with_its_story_and_its_lines(splitbrain):
     assert ended.code == 1
     assert "n1 has lost 1 record" in ended.out
     assert re.search(r"n1 answers process \d \(position 0\): write_ok\n +\w+\.\w+.*, \S+\.py:\d+", ended.out)
-    assert "Where to look" not in ended.out
-    assert "Where to look" in splitbrain("explain", LOST_WRITE, "--lines", json_output=False).out
+    assert splitbrain("explain", LOST_WRITE, "--lines", json_output=False).out == ended.out
 
 
 @pytest.mark.slow
 def test_the_lines_come_as_fields_of_the_verdict(splitbrain):
     verdict = splitbrain("explain", REPLAYS / "kv-dies-of-garbage.json").verdict
     assert verdict["valid"] is False
-    assert verdict["events"][0]["handler"] == verdict["places"][0]["function"] == "DiesOfGarbage.serve_any"
+    assert verdict["events"][0]["handler"] == "DiesOfGarbage.serve_any"

@@ -5,12 +5,9 @@ import re
 from pathlib import Path
 
 import pytest
-from msgspec import UNSET
-from msgspec.structs import replace
 
-from splitbrain.diagnosis.cause.executed import LINE, HandledEvent, Visit, execute, is_own
-from splitbrain.diagnosis.cause.locate import locate, trace_lines
-from splitbrain.diagnosis.cause.spectrum import Spectrum
+from splitbrain.diagnosis.cause.executed import execute, is_own
+from splitbrain.diagnosis.cause.locate import trace_lines
 from splitbrain.replay.detect import is_replay_file
 from splitbrain.replay.file import read_replay
 from splitbrain.report.source_lines import deciding, story_of_run
@@ -37,12 +34,6 @@ def test_recording_changes_nothing_and_has_one_step_for_each_of_the_simulator(na
     assert len(steps) == outcome.steps
 
 
-def test_a_run_stops_at_its_horizon_though_a_fault_is_slow_to_end():
-    case = replace(replay("primary-backup-ack-before-backup").case, steps=UNSET)
-    _, steps = execute(case, resolve(case), until=700_000_000)
-    assert 600_000_000 < steps[-1].time <= 700_000_000
-
-
 def test_only_the_code_of_a_system_is_its_own():
     assert all(map(is_own, ["store", "splitbrain.systems.raft.log", "splitbrain_extras.node"]))
     others = [
@@ -55,7 +46,7 @@ def test_only_the_code_of_a_system_is_its_own():
 
 
 def test_a_note_that_waited_for_the_disk_is_traced_to_the_line_that_made_it():
-    found = deciding(locate(replay("raft-forget-vote").case, seconds=0))
+    found = deciding(trace_lines(replay("raft-forget-vote").case))
     assert len(found) == 2
     for each in found:
         assert "is leader in term 1" in each.text
@@ -65,27 +56,10 @@ def test_a_note_that_waited_for_the_disk_is_traced_to_the_line_that_made_it():
 
 @pytest.mark.slow
 def test_a_crash_is_traced_to_the_line_that_raised():
-    located = locate(replay("kv-dies-of-garbage").case)
+    located = trace_lines(replay("kv-dies-of-garbage").case)
     [crash] = deciding(located)
     assert 'operation["key"]' in source(crash.origin)
-    first = located.places[0]
-    assert first.code.co_qualname == "DiesOfGarbage.serve_any"
-    assert (first.contrast.result, first.contrast.passing) == ("raised", 0)
-
-
-def test_lines_are_scored_by_how_well_they_tell_failing_from_passing_runs():
-    always, often, only, twice = (
-        Visit(LINE, each.__code__, 1) for each in (replay, source, locate, deciding)
-    )
-
-    def run(*visits):
-        return [HandledEvent(0, "n1", (each,)) for each in visits]
-
-    spectrum = Spectrum(run(always, often, twice, twice, only))
-    spectrum.add(run(always, often, twice), failed=False)
-    spectrum.add(run(always, twice), failed=False)
-    scored = {code: (each.times, each.excess) for code, each in spectrum.contrasts().items()}
-    assert scored == {twice.code: (2, 1), only.code: (1, 1), often.code: (1, 0.5)}
+    assert crash.origin.handler.co_qualname == "DiesOfGarbage.serve_any"
 
 
 @pytest.mark.parametrize(
@@ -97,8 +71,9 @@ def test_lines_are_scored_by_how_well_they_tell_failing_from_passing_runs():
         ("", False),
     ],
 )
-def test_a_replay_file_is_told_from_a_history(tmp_path, text, expected):
-    (tmp_path / "file.json").write_text(text)
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_replay_file_is_told_from_a_history(tmp_path, text, expected, encoding):
+    (tmp_path / "file.json").write_text(text, encoding)
     assert is_replay_file(tmp_path / "file.json") is expected
 
 

@@ -1,4 +1,4 @@
-"""Traces the lines of a system's own code that each step of a simulated run executes."""
+"""Traces where in a system's own code each step of a simulated run was handled."""
 
 from __future__ import annotations
 
@@ -27,20 +27,6 @@ if TYPE_CHECKING:
 
 FRAMEWORK = re.compile(r"splitbrain\.(?!systems\.(?!runtime\.|library\.|lockstep\.)\w+\.)")
 """The modules of splitbrain that belong to no reference system."""
-CALL, LINE, RETURN = "call", "line", "return"
-RAISED = "raised"
-
-
-class Visit(NamedTuple):
-    """One traced event in the system's code: a function was entered, ran a line, or ended.
-
-    When a function ends, `result` may be "True", "False", "None" or `RAISED`.
-    """
-
-    kind: str
-    code: CodeType
-    line: int
-    result: str = ""
 
 
 class Origin(NamedTuple):
@@ -52,27 +38,15 @@ class Origin(NamedTuple):
 
 
 class HandledEvent(NamedTuple):
-    """One event that a node handled, and the path that it took through the system's code."""
+    """One event that a node handled, and where in the system's code."""
 
     time: int
     node: str
-    path: tuple[Visit, ...]
+    handler: Origin | None
+    """The first line of the top-level function in which most of this step ran, if any did."""
     effects: Sequence[tuple[Effect, Origin | None]] = ()
     """Its effects, each with its source line if known. Kept only in a run with a trace."""
     raised: Origin | None = None
-
-    @property
-    def handler(self) -> Origin | None:
-        """The first line of the top-level function in which most of this step ran, or None."""
-        lengths: Counter[CodeType] = Counter()
-        stack: list[CodeType] = []
-        for visit in self.path:
-            if visit.kind == CALL:
-                stack.append(visit.code)
-            lengths.update(stack[:1])
-            if visit.kind == RETURN:
-                del stack[-1:]
-        return next((Origin(code, code, code.co_firstlineno) for code, _ in lengths.most_common(1)), None)
 
 
 @cache
@@ -82,19 +56,19 @@ def is_own(module: str) -> bool:
 
 
 def execute(
-    case: RunSpec, resolved: Resolved, *, until: int | None = None, trace: bool = False
+    case: RunSpec, resolved: Resolved, *, trace: bool = False
 ) -> tuple[SimulatedOutcome, list[HandledEvent]]:
-    """Simulate a case up to the virtual time `until` (nanoseconds), and trace the system's code.
+    """Simulate a case, and trace the system's code.
 
-    Return the outcome, and the lines that each step executed.
+    Return the outcome, and each step.
 
     Raises:
         HarnessError: a node raised before it was first ready.
     """
-    recorder = _Recorder(until, origins=trace)
+    recorder = _Recorder(origins=trace)
     classes = {role: recorder.watched(node) for role, node in resolved.classes.items()}
     watched = replace(resolved, classes=classes)
-    outcome = simulate(case, watched, trace=trace, prepare=recorder.attach, interrupted=recorder.is_over)
+    outcome = simulate(case, watched, trace=trace, prepare=recorder.attach)
     return outcome, recorder.steps
 
 
@@ -114,25 +88,19 @@ def _origin(frames: Iterable[tuple[FrameType, int]]) -> Origin | None:
 
 
 class _Recorder:
-    """Records the lines that each step of a node executes, by switching on Python's tracing for it."""
+    """Records where each step of a node runs, by switching on Python's tracing for it."""
 
-    def __init__(self, until: int | None, *, origins: bool) -> None:
+    def __init__(self, *, origins: bool) -> None:
         self.steps: list[HandledEvent] = []
-        self._until = until
         self._with_origins = origins
-        self._path: list[tuple[str, CodeType, int, str]] = []
-        self._paths: dict[tuple[Any, ...], tuple[Visit, ...]] = {}
+        self._stack: list[CodeType] = []
+        self._lengths: Counter[CodeType] = Counter()
+        """How many traced events of this step ran in or below each top-level function."""
         self._origins: list[Origin | None] = []
         self._node: BaseNode | None = None
-        self._raising = False
 
     def attach(self, world: SimulatedCluster) -> None:
         self._world = world
-        if self._until is not None:  # even an interrupted run waits for its faults to end, maybe for long
-            world.halt_at(self._until + 1)
-
-    def is_over(self) -> bool:
-        return self._until is not None and self._world.now() > self._until
 
     def watched(self, node: type[BaseNode]) -> type[BaseNode]:
         def step(instance: BaseNode, event: Event, now: Now) -> Sequence[Effect]:
@@ -159,31 +127,30 @@ class _Recorder:
         return type(node.__name__, (node,), {"step": step, "__module__": node.__module__, UNMETERED: node})
 
     def _keep(self, effects: Sequence[Effect], raised: Origin | None) -> None:
-        visited = tuple(self._path)
-        if visited not in self._paths:  # most steps repeat an earlier path
-            self._paths[visited] = tuple(map(Visit._make, visited))
+        longest = self._lengths.most_common(1)
+        handler = next((Origin(code, code, code.co_firstlineno) for code, _ in longest), None)
         world = self._world
         name = next(name for name, host in world.processes.hosts.items() if host.node is self._node)
         origins = chain(self._origins, repeat(None))
         done = list(zip(effects, origins, strict=False)) if self._with_origins and effects else ()
-        self.steps.append(HandledEvent(world.now(), name, self._paths[visited], done, raised))
-        self._path = []
+        self.steps.append(HandledEvent(world.now(), name, handler, done, raised))
+        self._stack = []
+        self._lengths = Counter()
         self._origins = []
         self._node = None
 
     def _enter(self, frame: FrameType, _event: str, _argument: object) -> Callable[..., Any] | None:
         if _runs_own_code(frame):
-            self._path.append((CALL, frame.f_code, frame.f_lineno, ""))
+            self._stack.append(frame.f_code)
+            self._lengths[self._stack[0]] += 1
             return self._inside
-        return self._outside if self._with_origins and self._path else None
+        return self._outside if self._with_origins and self._lengths else None
 
-    def _inside(self, frame: FrameType, event: str, value: Any) -> Callable[..., Any]:
-        if event == LINE:
-            self._path.append((LINE, frame.f_code, frame.f_lineno, ""))
-        elif event == RETURN:
-            result = repr(value) if value is None or type(value) is bool else ""
-            self._path.append((RETURN, frame.f_code, frame.f_lineno, RAISED if self._raising else result))
-        self._raising = event == "exception" and not issubclass(value[0], (StopIteration, GeneratorExit))
+    def _inside(self, _frame: FrameType, event: str, _value: object) -> Callable[..., Any]:
+        if event != "exception":
+            self._lengths.update(self._stack[:1])
+        if event == "return":
+            del self._stack[-1:]
         return self._inside
 
     def _outside(self, frame: FrameType, _event: str, _value: object) -> Callable[..., Any]:
