@@ -22,18 +22,13 @@ from ..report.stored_story import read_story
 from ..report.text import plural, render_table
 from ..store.directory import RunDirectory, is_run
 from ..store.ignoring import is_store
+from ..support.durations import seconds_in
 from .options import COUNT, PATH, all_of, emit, json_option, store_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-TIME_UNITS = {
-    "m": timedelta(minutes=1),
-    "h": timedelta(hours=1),
-    "d": timedelta(days=1),
-    "w": timedelta(weeks=1),
-}
 SIZE_UNITS = {"MB": 10**6, "GB": 10**9, "TB": 10**12}
 FORMATS = ("text", "json", "junit", "github")
 
@@ -42,15 +37,17 @@ def moment(_context: click.Context, _parameter: click.Parameter, text: str | Non
     """Parse a date, or a time ago such as "7d", as a click callback. Return it as ISO 8601 in UTC."""
     if text is None:
         return None
-    if match := re.fullmatch(r"(\d{1,6})([mhdw])", text):
-        then = datetime.now(UTC) - int(match[1]) * TIME_UNITS[match[2]]
-    else:
-        try:
+    # A bare number is refused: it may be a date such as 20261201, or be meant as days.
+    seconds = None if text[-1:].isdigit() else seconds_in(text)
+    try:
+        if seconds is None:
             then = datetime.fromisoformat(text).astimezone(UTC)
-        except ValueError as error:
-            raise click.BadParameter(
-                f"{text!r} is neither a date like 2026-12-01 nor a span like 12h, 7d or 4w"
-            ) from error
+        else:
+            then = datetime.now(UTC) - timedelta(seconds=seconds)
+    except (ValueError, OverflowError) as error:
+        raise click.BadParameter(
+            f"{text!r} is neither a date like 2026-12-01 nor a span like 12h, 7d or 4w"
+        ) from error
     return then.isoformat(timespec="seconds")
 
 

@@ -28,6 +28,7 @@ from splitbrain.systems.contract import SECOND
 from splitbrain.systems.errors import was_decided
 
 from ..errors import UsageError
+from ..support.durations import UNIT_SECONDS, seconds_in
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -57,9 +58,7 @@ REQUIRABLE = {
 """The measurements that `--require` can bound, each with its unit."""
 
 COMPARISONS = {">=": operator.ge, "<=": operator.le, ">": operator.gt, "<": operator.lt}
-UNITS = {("ms", "ms"): 1.0, ("s", "ms"): 1000.0, ("s", "s"): 1.0, ("ms", "s"): 0.001}
-"""The factor that converts a number from the first unit to the second."""
-FORM = re.compile(r"^\s*([\w-]+)\s*(>=|<=|>|<)\s*(\d+(?:\.\d+)?)\s*(ms|s)?\s*$")
+FORM = re.compile(r"^\s*([\w-]+)\s*(>=|<=|>|<)\s*(\d.*?)\s*$")
 
 
 def measure(
@@ -278,14 +277,15 @@ def parse_requirements(text: str | None) -> tuple[Requirement, ...]:
 
 def _parse_requirement(part: str) -> Requirement:
     match = FORM.match(part)
-    if match is None or match[1] not in REQUIRABLE:
+    number = None if match is None else seconds_in(match[3])
+    if match is None or number is None or match[1] not in REQUIRABLE:
         raise UsageError(
             f"The requirement {part.strip()!r} can't be read; write it like availability>=0.99 or p99<=50ms, "
             f"of {', '.join(REQUIRABLE)}."
         )
-    name, comparison, number, unit = match.groups()
-    own_unit = REQUIRABLE[name]
-    if unit is not None and not own_unit:
+    name, comparison, bound = match.groups()
+    if bound[-1].isdigit():  # without a unit, it is in the measurement's own
+        return Requirement(part.strip(), name, comparison, number)
+    if not REQUIRABLE[name]:
         raise UsageError(f"The requirement {part.strip()!r} has a unit, but {name} is a number without one.")
-    factor = UNITS[(unit, own_unit)] if unit else 1.0
-    return Requirement(part.strip(), name, comparison, float(number) * factor)
+    return Requirement(part.strip(), name, comparison, round(number / UNIT_SECONDS[REQUIRABLE[name]], 9))

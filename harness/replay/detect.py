@@ -6,6 +6,8 @@ import json
 import re
 from typing import TYPE_CHECKING
 
+from ..decoding import Decoder
+
 if TYPE_CHECKING:
     from pathlib import Path
 
@@ -21,12 +23,13 @@ def is_replay_file(path: Path) -> bool:
             return False
         with path.open("rb") as file:
             head = file.read(HEAD_BYTES)
-    except OSError:
+        head = Decoder().in_utf8(head, is_last=len(head) < HEAD_BYTES)
+    except (OSError, UnicodeError):
         return False
     if not DECLARATION.search(head):
         return False
     try:  # a history may hold these words in a value
-        first, _ = json.JSONDecoder().raw_decode(head.decode("utf-8-sig", "replace").lstrip())
+        first, _ = json.JSONDecoder().raw_decode(head.decode(errors="replace").lstrip())
     except (ValueError, RecursionError):
         return head.lstrip().startswith(b"{")
     return isinstance(first, dict) and first.get("format") == "splitbrain-replay"

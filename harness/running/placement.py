@@ -68,10 +68,10 @@ class Endpoints(Placement):
         try:
             self.record.claim()
             self.record.save()
-        except (OSError, RuntimeError) as error:
+        except (OSError, RuntimeError, UsageError) as error:
             raise UsageError(
-                f"The file that lists what this run has to undo can't be written: {error}. Set "
-                "XDG_STATE_HOME to a folder of yours."
+                f"The file that lists what this run has to undo can't be written: "
+                f"{error.__cause__ or error}. Set XDG_STATE_HOME to a folder of yours."
             ) from error
         self.cluster.directory.mkdir(parents=True, exist_ok=True)
         longest = max((fault.timeout for fault in self._commands.values()), default=0.0)
@@ -153,10 +153,8 @@ class Endpoints(Placement):
                 outcome = self._begin(order["fault"], order["name"], order["node"])
             else:
                 outcome, error = self._end(order["fault"])
-        except OSError as failure:
-            error = (
-                f"The file that lists what `splitbrain clean` has to undo could not be written: {failure}."
-            )
+        except UsageError as failure:
+            error = str(failure)
         self._reports.put({"ticket": order["ticket"], "outcome": outcome, "error": error})
 
     def _begin(self, fault: str, name: str, node: str) -> dict[str, Any]:
@@ -182,7 +180,7 @@ class Endpoints(Placement):
             if outcome["code"] != 0:
                 return outcome, f"{failure_of(str(self._commands[name].end), outcome)}."
             self.record.undo.pop(fault, None)
-            with suppress(OSError):  # at worst, the fault is ended twice
+            with suppress(UsageError):  # at worst, the fault is ended twice
                 self.record.save()
         return outcome, None
 

@@ -25,6 +25,7 @@ from dataclasses import asdict, dataclass, field
 from typing import IO, TYPE_CHECKING, Any
 
 from ..errors import UsageError
+from ..support.files import replace_file
 from ..support.state import undo_folder
 from ..support.surroundings import Surroundings
 
@@ -94,16 +95,12 @@ class UndoRecord:
         return True
 
     def save(self) -> None:
-        """Write the record to its file durably. Raises OSError."""
+        """Write the record to its file durably. Raises UsageError."""
         document = asdict(self) | {"version": VERSION}
         document[DATA_NAME] = document.pop("data_name")
-        new = self._path.with_suffix(".new")
-        new.touch(0o600)
-        with new.open("w", encoding="utf-8") as file:
-            json.dump(document, file)
-            file.flush()
-            os.fsync(file.fileno())
-        new.replace(self._path)
+        replace_file(
+            self._path, json.dumps(document), "The list of what this run has to undo", is_private=True
+        )
 
     def note_keys(self, keys: Iterable[str]) -> None:
         """Add durably to the list of the run's keys, before they are used. Raises OSError."""

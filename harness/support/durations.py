@@ -7,9 +7,9 @@ import re
 from ..errors import UsageError
 
 EXAMPLES = "a duration such as 90, 5m or 2h"
-UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400}
+UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400, "w": 604_800}
 _NUMBER = r"\d+(?:\.\d+)?"
-_PART = rf"({_NUMBER}) ?(min|ms|[smhd]) ?"
+_PART = rf"({_NUMBER}) ?(min|ms|[smhdw]) ?"
 
 
 def seconds_in(text: str) -> float | None:

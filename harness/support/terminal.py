@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 ERASE = "\r\x1b[K"
-LOOK_ALIKES = {"⋮": ":", "…": "...", "→": "->", "←": "<-", "≤": "<=", "≥": ">="}
 
 _STEERING = re.compile(
     r"(?P<verdict>\x1b\[1;3[0-7]m[A-Z][A-Z ]*\x1b\[0m)"
@@ -46,15 +45,6 @@ def plain(text: str, *, colours: bool = False) -> str:
     return _STEERING.sub(escape, text)
 
 
-def _look_alike(error: UnicodeError) -> tuple[str, int]:
-    """Replace a character that a stream's code page lacks, as that of a pipe on Windows may."""
-    assert isinstance(error, UnicodeEncodeError)
-    character = error.object[error.start]
-    return LOOK_ALIKES.get(character) or character.encode(
-        "ascii", "backslashreplace"
-    ).decode(), error.start + 1
-
-
 class PlainStream:
     """A text stream that writes through `plain`, and is otherwise the stream that it wraps."""
 
@@ -67,8 +57,7 @@ class PlainStream:
         if encoding == "ascii":
             stream.reconfigure(encoding="utf-8", errors=stream.errors)  # or click would write past us
         elif not encoding.startswith("utf"):
-            codecs.register_error(__name__, _look_alike)
-            stream.reconfigure(errors=__name__)
+            stream.reconfigure(errors="backslashreplace")
 
     def write(self, text: str) -> int:
         """Write a text; a command that is spread over several writes is escaped too."""

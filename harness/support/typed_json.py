@@ -6,7 +6,6 @@ that a misspelt one isn't silently ignored.
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 import unicodedata
@@ -15,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 import msgspec
 
 from .. import limits
+from ..decoding import Decoder
 from ..errors import UsageError
 
 if TYPE_CHECKING:
@@ -92,7 +92,7 @@ def to_json(value: Any) -> Any:
 
 
 def load_text(path: Path, what: str, limit: Limit = limits.SETTINGS) -> str:
-    """Return the text of a file as editors save it: UTF-8 or UTF-16, with any line ends.
+    """Return the text of a file as editors save it: in UTF-8, UTF-16 or a code page, with any line ends.
 
     Raises:
         UsageError: it can't be read, is no text, or is too large; `what` names it in the sentence.
@@ -108,9 +108,8 @@ def load_text(path: Path, what: str, limit: Limit = limits.SETTINGS) -> str:
         ) from error
     if len(data) > limit.most:
         raise UsageError(f"{what} {path} is too large: {limit.exceeded()}.")
-    encoding = "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
     try:
-        return data.decode(encoding).replace("\r\n", "\n").replace("\r", "\n")
+        return Decoder().in_utf8(bytes(data)).decode().replace("\r\n", "\n").replace("\r", "\n")
     except UnicodeDecodeError as error:
         line = error.object.count(b"\n", 0, error.start) + 1
         raise UsageError(

@@ -1,21 +1,21 @@
-"""Opens a file for reading and decompresses gzip, bzip2, xz or zstd, detected by magic bytes."""
+"""Opens a file for reading, and decompresses gzip, bzip2, xz or zstd, whatever the file is called."""
 
 from __future__ import annotations
 
 import io
 import os
-import zlib
-from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO
+from typing import TYPE_CHECKING, BinaryIO, cast
 
 from splitbrain.limits import MEGABYTE, UNPACKED
 
 if TYPE_CHECKING:
-    from types import ModuleType
+    from _typeshed import WriteableBuffer
 
 SAMPLE_BYTES = 16 * MEGABYTE
 """Unpacked bytes after which the size of the whole is estimated."""
+PACKED = (b"\x1f\x8b", b"BZh", b"\xfd7zXZ\x00", b"\x28\xb5\x2f\xfd")
+"""How packed files begin. Only those wait for the import of `xopen`, which is slow."""
 
 
 class UnpackError(Exception):
@@ -37,15 +37,10 @@ class Opened:
         self._packed = _Counted(self._file)
         self._unpacked = 0
         self._content: BinaryIO = self._file
-        self._damage: tuple[type[Exception], ...] = (EOFError, OSError, zlib.error)
-        if head.startswith(ZSTD):
-            self._content = _zstd().open(self._packed)
-            self._damage += (_zstd().ZstdError,)
-        for magic, name in UNPACKERS.items():
-            if head.startswith(magic):
-                module = import_module(name)
-                self._content = module.open(self._packed)
-                self._damage += (module.LZMAError,) if name == "lzma" else ()
+        if head.startswith(PACKED):
+            from xopen import xopen
+
+            self._content = xopen(cast("BinaryIO", self._packed), "rb", threads=0)
 
     def read(self, size: int) -> bytes:
         """Return `size` bytes; fewer only at the end of the file.
@@ -58,8 +53,8 @@ class Opened:
             return self._file.read(size)
         try:
             data = self._content.read(size)
-        except self._damage as error:
-            if isinstance(error, OSError) and error.errno is not None:  # gzip and bz2 raise it without one
+        except Exception as error:  # each library of compression has errors of its own
+            if isinstance(error, MemoryError) or getattr(error, "errno", None) is not None:
                 raise
             raise UnpackError(f"the compressed file is truncated or damaged: {error}") from error
         self._unpacked += len(data)
@@ -80,31 +75,15 @@ class Opened:
 class _Counted(io.RawIOBase):
     """Counts the packed bytes that were read. The first reads are short, so that the count is close."""
 
-    def __init__(self, file: BinaryIO) -> None:
+    def __init__(self, file: io.BufferedReader) -> None:
         self._file = file
+        self.peek = file.peek
         self.count = 0
 
     def readable(self) -> bool:
         return True
 
-    def read(self, size: int | None = -1) -> bytes:
-        assert size is not None
-        data = self._file.read(min(size, max(64, self.count // 16)))
-        self.count += len(data)
-        return data
-
-
-ZSTD = b"\x28\xb5\x2f\xfd"
-UNPACKERS = {
-    b"\x1f\x8b": "gzip",
-    b"BZh": "bz2",
-    b"\xfd7zXZ\x00": "lzma",
-}
-
-
-def _zstd() -> ModuleType:
-    """Return the standard library's zstd module (Python 3.14 and later), or its backport."""
-    try:
-        return import_module("compression.zstd")
-    except ImportError:
-        return import_module("backports.zstd")
+    def readinto(self, buffer: WriteableBuffer) -> int:
+        count = self._file.readinto(memoryview(buffer)[: max(64, self.count // 16)])
+        self.count += count
+        return count

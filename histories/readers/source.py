@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import codecs
 import os
+import re
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
+from splitbrain.decoding import CODE_PAGE, Decoder
 from splitbrain.limits import LINE, MEGABYTE, resident_megabytes
 
 from ..errors import HistoryError, MemoryLimitError
@@ -19,9 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 CHUNK_BYTES = 1 << 18
-UTF8_MARK = b"\xef\xbb\xbf"
-UTF16 = {b"\xff\xfe": "utf-16", b"\xfe\xff": "utf-16", b"{\0": "utf-16-le", b"[\0": "utf-16-le"}
-"""The first bytes of UTF-16 files, which PowerShell writes."""
+UTF8_LETTER = rb"[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2}"
 
 
 class Entry(NamedTuple):
@@ -55,7 +55,7 @@ def check_memory(name: str, max_memory_mb: float | None, wanted: int = 0) -> Non
 
 
 class Source:
-    """An open history file. Raises `HistoryError` where the file can't be opened or read as UTF-8."""
+    """An open history file. Raises `HistoryError` where the file can't be opened or read as text."""
 
     def __init__(
         self, path: str | os.PathLike[str], max_memory_mb: float | None = None, *, is_whole: bool = True
@@ -76,7 +76,7 @@ class Source:
             reason = error.strerror if isinstance(error, OSError) else error
             raise HistoryError(self.name, None, f"cannot be read: {reason}") from error
         self._ahead = b""
-        self._foreign: codecs.IncrementalDecoder | None = None
+        self._as_saved = Decoder()
         self._exhausted = False
         self._ends_lines_with_cr = False
 
@@ -102,10 +102,6 @@ class Source:
 
     def _look_ahead(self) -> None:
         self._ahead = self._read(CHUNK_BYTES)
-        if self._ahead[:2] in UTF16:
-            self._foreign = codecs.getincrementaldecoder(UTF16[self._ahead[:2]])()
-            self._ahead = self._in_utf8(self._ahead)
-        self._ahead = self._ahead.removeprefix(UTF8_MARK)
         while not self._exhausted and not self._ahead.strip():
             self._ahead += self._read_more(len(self._ahead))
         # Old Macs and "CSV (Macintosh)" end lines with CR alone. A cell may still hold an LF.
@@ -176,12 +172,19 @@ class Source:
         except OSError as error:
             raise HistoryError(self.name, None, f"reading failed: {error.strerror}") from error
         self._exhausted = len(data) < size
-        data = data if self._foreign is None else self._in_utf8(data)
+        data = self._in_utf8(data)
         return data.replace(b"\r", b"\n") if self._ends_lines_with_cr else data
 
     def _in_utf8(self, data: bytes) -> bytes:
-        assert self._foreign is not None
+        was_decided = bool(self._as_saved.encoding)
         try:
-            return self._foreign.decode(data, final=self._exhausted).encode()
+            converted = self._as_saved.in_utf8(data, is_last=self._exhausted)
         except UnicodeError as error:
             raise HistoryError(self.name, None, f"the file is UTF-16, and damaged: {error}") from error
+        if self._as_saved.encoding == CODE_PAGE:
+            if not was_decided:
+                self.notes.append(f"{self.name} is not UTF-8, so it was read as Windows-1252")
+            # Its UTF-8 letters would differ from the same letters in the history's other files.
+            if not self.is_whole and re.search(UTF8_LETTER, data):
+                raise HistoryError(self.name, None, "only a part of it is UTF-8; save all of it as UTF-8")
+        return converted

@@ -136,7 +136,7 @@ def test_what_cannot_be_read_matters_only_in_a_field_that_the_verdict_depends_on
     def read(fields):
         path = tmp_path / "history.edn"
         text = f"{{:process 0 :type :invoke :f :write :value 1}}\n{{:f :write {fields}}}"
-        path.write_bytes(text.encode(errors="surrogateescape"))
+        path.write_bytes(text.encode("utf-8-sig", "surrogateescape"))
         return read_history(path)
 
     assert read(f":error [{form}] :process 0 :type :ok :value 1")[0].result == 1

@@ -6,9 +6,9 @@ import json
 import lzma
 
 import pytest
+from xopen import zstd
 
 from splitbrain.histories import HistoryError, Names, read_history
-from splitbrain.histories.readers.packed import _zstd
 from splitbrain.histories.writing import FORMS
 
 LINES = b"""{"process": 0, "type": "invoke", "f": "write", "value": 1}
@@ -21,7 +21,7 @@ def told(history):
     return [(each.process, each.f, each.value, each.result, each.invoke, each.complete) for each in history]
 
 
-@pytest.mark.parametrize("pack", [gzip.compress, bz2.compress, lzma.compress, _zstd().compress])
+@pytest.mark.parametrize("pack", [gzip.compress, bz2.compress, lzma.compress, zstd.compress])
 def test_a_packed_history_is_unpacked(pack, write, refusal):
     assert told(read_history(write(pack(LINES)))) == told(read_history(write(LINES)))
     assert "truncated or damaged" in str(refusal(pack(LINES * 10)[:-12]))

@@ -182,9 +182,9 @@ def test_an_error_names_file_and_line(refusal, content, line):
 
 
 @pytest.mark.parametrize("sample", ["json-lines", "json-array", "edn-lines", "log-tabs"])
-def test_bytes_that_are_not_utf_8_are_refused_with_their_line(refusal, sample):
+def test_damage_in_a_file_of_utf_8_is_refused_with_its_line(refusal, sample):
     text, _ = SAMPLES[sample]
-    content = text.encode().replace(b"cas", b"c\xffs", 1)
+    content = text.encode("utf-8-sig").replace(b"cas", b"c\xffs", 1)
     error = refusal(content)
     assert error.line == text[: text.index("cas")].count("\n") + 1
 
@@ -197,7 +197,7 @@ def test_the_line_of_a_bad_byte_is_counted_over_all_that_was_read(refusal, monke
     text, name = SAMPLES[sample]
     # EDN keeps a bad byte in a field that is not used, so there it stands in the name of the field.
     good, bad = (b":error", b":err\xffr") if name.startswith("edn") else (b"timed-out", b"timed\xffout")
-    error = refusal(text.encode().replace(good, bad), format=name)
+    error = refusal(text.encode("utf-8-sig").replace(good, bad), format=name)
     assert error.message.startswith("not UTF-8")
     assert error.line == text[: text.index("timed-out")].count("\n") + 1
 

@@ -9,6 +9,8 @@ import subprocess  # noqa: F401  it chooses its platform as it is imported
 import sys
 import time
 
+import platformdirs  # noqa: F401  so does this
+
 MODULES = "fcntl grp pty pwd resource syslog termios tty"
 NAMES = {
     os: "fork register_at_fork getuid geteuid getgid getegid killpg setsid getpgrp sched_getaffinity "

@@ -1,5 +1,7 @@
 """Every option that takes a duration takes it as people type it."""
 
+from datetime import UTC, datetime
+
 import click
 import pytest
 
@@ -7,7 +9,9 @@ from splitbrain.analysis.options import CheckOptions
 from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.cli import command
 from splitbrain.cli.options import Duration
+from splitbrain.cli.runs import moment
 from splitbrain.errors import UsageError
+from splitbrain.judging.measurements import parse_requirements
 from splitbrain.plugins import registry
 from splitbrain.spec.keywords import run_options
 from splitbrain.support.durations import seconds_in
@@ -37,7 +41,7 @@ def options_of(group):
 def test_each_flag_in_seconds_takes_minutes():
     in_seconds = [(name, each) for name, each in options_of(command) if each.metavar in ("S", "SECONDS")]
     plain = [(name, each.opts[0]) for name, each in in_seconds if not isinstance(each.type, Duration)]
-    assert plain == [("explain", "--around")]  # a moment of the history, which may count from 1970
+    assert plain == []
     assert in_seconds[0][1].type.convert("2m", None, None) == 120
     with pytest.raises(click.BadParameter, match="such as 90, 5m or 2h"):
         in_seconds[0][1].type.convert("2 weeks", None, None)
@@ -62,3 +66,20 @@ def test_a_campaign_file_takes_durations(tmp_path):
     )
     plan, tests = read_plan(file)
     assert (plan.hours, plan.shrink, tests[0].time_limit) == (1.5, 120, 60)
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"), [("90s", 90), ("1h 30m", 5400), ("1.5d", 129_600), ("2w", 1_209_600)]
+)
+def test_a_span_of_the_past_and_a_requirement_take_the_same_durations(text, seconds):
+    ago = datetime.now(UTC) - datetime.fromisoformat(moment(None, None, text))
+    assert ago.total_seconds() == pytest.approx(seconds, abs=30)
+    assert [each.bound for each in parse_requirements(f"recovery<={text},p99<={text}")] == [
+        seconds,
+        1000 * seconds,
+    ]
+
+
+def test_a_bare_number_is_no_span_of_the_past_since_it_may_mean_days():
+    with pytest.raises(click.BadParameter, match="neither a date"):
+        moment(None, None, "30")
