@@ -45,7 +45,7 @@ from typing import TYPE_CHECKING, Any
 
 from .client import Requests
 from .contract import Client, Complete, Json
-from .earlier_names import Said
+from .earlier_names import renamed_class
 from .errors import ABORT, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, TEMPORARILY_UNAVAILABLE
 from .heartbeats import Heartbeats
 from .invariant import Invariant, Outgoing
@@ -61,10 +61,6 @@ if TYPE_CHECKING:
     from .library import Library
     from .lockstep import Lockstep
     from .service import Service
-
-# The manual once taught these names.
-Promise = Property
-Word = Invariant
 
 __all__ = [
     "ABORT",
@@ -87,18 +83,15 @@ __all__ = [
     "NotePattern",
     "Outgoing",
     "Program",
-    "Promise",
     "Property",
     "Request",
     "Requests",
     "Role",
     "Run",
-    "Said",
     "Service",
     "System",
     "Transactions",
     "Up",
-    "Word",
     "act",
     "fits",
     "is_majority",
@@ -116,4 +109,4 @@ if not TYPE_CHECKING:  # or a type checker would accept any misspelt name
         """Import these classes on first use: every node loads this module, and few need them."""
         if name in ("Library", "Lockstep", "Service"):
             return getattr(import_module(f"{__name__}.{name.lower()}"), name)
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return renamed_class(__name__, name)

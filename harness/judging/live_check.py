@@ -243,7 +243,7 @@ class LiveChecker:
     def _history_so_far(self) -> History:
         if self._file is not None and self._has_lines:
             history = read_history(self._file, format="jsonl", tolerate_torn=True)
-            return history_of_workload(history, self._resolved.workload)
+            return history_of_workload(history, self._resolved)
         return build_history(self._lines)
 
     def _find_violated_property(self, run: Run) -> str | None:

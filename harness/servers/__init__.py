@@ -57,17 +57,19 @@ leave out `start`. Clients then connect to the services that expose `port`, or t
 in `clients_use`.
 """
 
+from functools import partial
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.earlier_names import renamed_class
+
 from .adapter import Aborted, Failed, ServerNode, Servers, maintenance
 from .roles import ServerRole, fault, hook
 from .streams import Compacted
-
-Node = ServerNode  # its name in 0.2.0
 
 __all__ = [
     "Aborted",
     "Compacted",
     "Failed",
-    "Node",
     "ServerNode",
     "ServerRole",
     "Servers",
@@ -75,3 +77,6 @@ __all__ = [
     "hook",
     "maintenance",
 ]
+
+if not TYPE_CHECKING:  # or a type checker would accept any misspelt name
+    __getattr__ = partial(renamed_class, __name__)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation.levels import LEVELS, SEQUENTIAL
 from splitbrain.checkers.models import ModelMismatch
+from splitbrain.checkers.models.variants import is_users
 from splitbrain.checkers.models.workloads import GSet, PromptSet
 from splitbrain.histories import build_history
 from splitbrain.systems.earlier_names import attribute_of, definition_of
@@ -63,6 +64,8 @@ class Resolved:
     """The properties that are checked on the nodes' notes."""
     of_history: Sequence[str] = LINEARIZABLE[:1]
     """The properties that the model decides."""
+    may_convert_values: bool = False
+    """Whether the run is an old one of a user's workload, whose model may expect converted values."""
 
     def cluster(self, spec: RunSpec) -> Cluster:
         """Return the possible targets of a run's faults."""
@@ -129,6 +132,8 @@ def resolve(spec: RunSpec) -> Resolved:
             raise UsageError(
                 f"The workload {workload.name} has no consistency levels; leave out --consistency."
             )
+    if resolved.model is not None and is_users(resolved.model) and not spec.leaves_values:
+        resolved = replace(resolved, may_convert_values=True)
     return at_time_scale(resolved, spec)
 
 

@@ -175,7 +175,6 @@ class Duplicate(_Tolerable):
     summary = "deliver messages twice, each with a probability"
     acts_like = ("partition",)
     asks = ("duplicate",)
-    counter = COUNTERS["duplicate"]
 
     def policy(self) -> LinkPolicy:
         return LinkPolicy(duplicate=self.probability, lateness=self.lateness)
@@ -191,7 +190,6 @@ class Reorder(_Tolerable):
     summary = "reorder messages, each with a probability"
     acts_like = ("partition",)
     asks = ("reorder",)
-    counter = COUNTERS["reorder"]
 
     def policy(self) -> LinkPolicy:
         return LinkPolicy(reorder=self.probability, lateness=self.lateness)

@@ -103,7 +103,7 @@ class TrialChecks:
         members = self._resolved.members(self._spec)
         history = build_history({**line, "index": index} for index, line in enumerate(kept))
         recorded = RecordedRun(
-            history=history_of_workload(history, self._resolved.workload),
+            history=history_of_workload(history, self._resolved),
             members=members,
             notes={member.name: [] for member in members},
             records=(),
