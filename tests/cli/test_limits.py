@@ -6,6 +6,7 @@ import json
 import lzma
 
 import pytest
+from xopen import zstd
 
 from splitbrain import limits
 from splitbrain.histories import HistoryError, read_history
@@ -16,7 +17,7 @@ from splitbrain.main import main
 WRITE = (
     b'{"process":0,"type":"invoke","f":"write","value":1}\n{"process":0,"type":"ok","f":"write","value":1}\n'
 )
-PACKERS = [gzip.compress, bz2.compress, lzma.compress, packed._zstd().compress]
+PACKERS = [gzip.compress, bz2.compress, lzma.compress, zstd.compress]
 KILL = {"fault": "kill", "at": 0.1, "for": 0.1}
 MANY = json.dumps(["kv"] * 101)
 
