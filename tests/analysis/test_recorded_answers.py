@@ -114,7 +114,7 @@ def test_a_cas_with_a_flag_of_its_own_is_not_judged_by_that_of_a_put(check, flag
         {"op": "get", "reply": {"get": {"value": read}}},
         {"op": "get", "error": "timeout"},
     ]
-    assert check(records).valid is (valid if flag in ("success", "ok") else "unknown")
+    assert check(records).valid == (valid if flag in ("success", "ok") else "unknown")
 
 
 @pytest.mark.parametrize(("old", "read", "true_answer"), [("a", "b", "ok"), ("z", "a", "mismatch")])

@@ -29,6 +29,8 @@ def live_checker(*promises, file=None):
     return LiveChecker(
         SimpleNamespace(
             workload=SimpleNamespace(initial=None, model="register"),
+            may_convert_values=False,
+            max_staleness=0,
             model=Register(),
             promises=promises,
             of_history=("linearizable",),
