@@ -284,11 +284,10 @@ def remember(path: Path, options: CheckOptions) -> None:
     Raises:
         UsageError: the folder can't be written.
     """
+    from ..support.files import replace_file
+
     file = path.parent / REMEMBERED_FILE
-    try:
-        file.write_text(json.dumps(options.stated(REMEMBERED), indent=2) + "\n", encoding="utf-8")
-    except OSError as error:
-        raise UsageError(f"The options can't be written to {file}: {error.strerror}.") from error
+    replace_file(file, json.dumps(options.stated(REMEMBERED), indent=2) + "\n", "The file of options")
 
 
 def of_certificate(certificate: Mapping[str, Any]) -> CheckOptions:

@@ -22,6 +22,7 @@ from ..runner.signals import interrupts
 from ..search.real.shrink_run import MAX_REAL_SHRINKS, is_worth_shrinking
 from ..store.directory import RunDirectory
 from ..support.files import replace_file
+from ..support.outputs import JUNIT, write_output
 from ..support.subcommand import Subcommand
 from ..support.typed_json import from_json
 from ..web.in_store import write_pages
@@ -95,7 +96,7 @@ def _write_summary(campaign: Campaign, summary: Mapping[str, Any], junit: Path |
     replace_file(campaign.folder / "summary.txt", text + "\n")
     replace_file(campaign.folder / SUMMARY, json.dumps(summary, indent=1) + "\n")
     for file in filter(None, (campaign.folder / "junit.xml", junit)):
-        replace_file(file, render_campaign_junit(summary))
+        write_output(file, render_campaign_junit(summary), JUNIT)
 
 
 def _explain(

@@ -25,6 +25,7 @@ from ..runner.signals import interrupts
 from ..search.reproduce_run import violated
 from ..spec.record import RUN, stored_record
 from ..store.directory import RunDirectory, is_run
+from ..support.outputs import REPLAY_FILE, refuse_foreign
 from .options import PATH, build_option, emit, json_option, store_option, time_option
 from .run_flags import install_option
 from .shrink import Progress, case_to_shrink
@@ -102,6 +103,7 @@ def _in_simulation(
         if answer.commit is not None and answer.replay is not None:
             name = f"{path.stem}-{answer.commit[:12]}.json"
             path = options["output"] or (path / name if path.is_dir() else path.with_name(name))
+            refuse_foreign(path, REPLAY_FILE)
             write_replay(path, replace(answer.replay, case=tree.original(answer.replay.case)))
     return answer, tree.top, path
 

@@ -10,7 +10,7 @@ from click.core import ParameterSource
 
 from ..errors import INVALID, UsageError
 from ..report import simulated_failure as explain
-from ..report.output_files import write_text
+from ..support.outputs import PAGE, write_output
 from .options import emit
 from .shrink import Progress, case_to_shrink
 from .which_code import say_which_code
@@ -48,7 +48,7 @@ def explain_simulated(
     except UsageError as error:
         raise UsageError(f"{file}: {error}") from error
     if page is not None:
-        write_text(page, told.page())
+        write_output(page, told.page(), PAGE)
     emit(json.dumps(told.document, default=str) if json_output else told.text)
     return INVALID
 

@@ -127,7 +127,7 @@ def ci(
     target = Path(usual.format(job.name)) if output is None or str(output) == "-" else output
     text = write(job, str(target))
     if str(output) != "-":
-        if target.exists():
+        if os.path.lexists(target):
             raise UsageError(
                 f"{target} exists; name another file with --output, or print the job with --output -."
             )

@@ -24,7 +24,7 @@ from ..servers.endpoints import remember_secrets, scrubber
 from ..servers.hazards import hazards_in
 from ..sql.leftovers import drop_tables_of
 from ..support.server_settings import ACCEPT, AT
-from .options import accept_option, emit, json_option, leftover_option
+from .options import accept_option, emit, json_option, leftover_option, refuse_options
 
 HERE = "--this-environment"
 
@@ -73,15 +73,17 @@ def clean(
 ) -> int:
     """End the faults, and remove the data, that `run --at` and `sql` have left when they were killed.
 
-    With SYSTEM and --at, also remove what dead runs of other machines have left at those endpoints. Data
-    that is not provably ours is only listed.
+    With SYSTEM and --at, also remove what dead runs of other machines have left at those endpoints. Such a
+    run counts as dead once `clean` has seen it silent for a day. Data that is not provably ours is only
+    listed.
 
-    Hosts of `splitbrain hosts create` are removed if they have crashed or their hosts file is gone.
+    Hosts of `splitbrain hosts create` are removed if they have crashed, and only listed if they are up.
     """
     if system is not None and (forget or not urls):
         raise UsageError("SYSTEM needs --at URL, and can't be combined with --forget.")
     if system is None and (names or accept):
         raise UsageError(f"{leftovers.OPTION} and --accept need SYSTEM and --at URL.")
+    refuse_options([HERE] * forget, "is not for --forget, which runs no command")
     named = leftovers.data_names_in(names)
     report = _Report()
     live = []
@@ -125,13 +127,13 @@ def _remove_abandoned_hosts(report: _Report) -> None:
 
     for hosts in all_lasting_hosts():
         file = hosts.hosts_file
-        if hosts.is_up and file is not None:
-            command = shlex.join(["splitbrain", "hosts", "remove", str(file)])
-            report.kept.append(f"The hosts of {file} are still up; `{command}` removes them.")
+        if hosts.is_up:  # their file may only have been moved
+            named = hosts.name_for_removal
+            command = shlex.join(["splitbrain", "hosts", "remove", str(named)])
+            report.kept.append(f"The hosts of {named} are still up; `{command}` removes them.")
             continue
-        why = "their hosts file was gone" if hosts.is_up else "they were down"
         hosts.remove()
-        report.done.append(f"Removed the hosts of {file or hosts.folder}, since {why}.")
+        report.done.append(f"Removed the hosts of {file or hosts.folder}, since they were down.")
 
 
 def _undo(record: UndoRecord, report: _Report, *, is_here: bool) -> None:

@@ -11,7 +11,8 @@ from splitbrain.histories.writing import FORMS
 
 from ..analysis.loading import load, with_remembered
 from ..analysis.options import CheckOptions
-from ..errors import UNKNOWN, VALID, UsageError, writing
+from ..errors import UNKNOWN, VALID, UsageError
+from ..support.files import replacing
 from .check_options import reading_options
 from .options import FILE, PATH
 
@@ -50,8 +51,8 @@ def convert(file: Path, out: Path, **options: Any) -> int:
         verdict = Conclusion(reason=f"{out} was not written. {text}", offers=tuple(offers))
         click.echo("\n".join(headline(verdict, terminal_width())))
         return UNKNOWN
-    with writing(out), out.open("w", encoding="utf-8") as target:
-        target.writelines(f"{line}\n" for line in form(history))
+    with replacing(out) as target:
+        target.writelines(f"{line}\n".encode() for line in form(history))
     click.echo(f"Wrote {len(history):,} operations to {out}.")
     for sentence in what_is_left_out(history):
         click.echo(sentence)

@@ -18,11 +18,11 @@ from ..conclusion.stored import record_conclusion
 from ..errors import UsageError
 from ..plugins import registry
 from ..plugins.source_files import source_of
-from ..report.output_files import write_text
 from ..report.progress import LiveLine
 from ..search.real.search import Budget, RealSearch
 from ..search.real.space import RealSpace, open_space
 from ..servers.launch import PREPARED
+from ..support.files import replace_file
 from ..sweep.crash_points import DiskSteps
 from ..sweep.grid import Grid, Result, resumed
 from ..sweep.messages import MessageSteps
@@ -72,7 +72,7 @@ def explore_sweep(store: Path, options: Mapping[str, Any], *, json_output: bool)
         progress = until_enough(RealSearch(space, store, budget, options["first"], sweep), is_enough)
     verdict = {**verdict_of_sweep(space, sweep, progress), "page": str(folder / PAGE)}
     grid.save(folder / STATE)
-    write_text(folder / PAGE, render_sweep_page(verdict))
+    replace_file(folder / PAGE, render_sweep_page(verdict))
     emit(json.dumps(verdict) if json_output else render_sweep(verdict))
     write_junit_if_asked([verdict])
     record_conclusion(store, verdict)

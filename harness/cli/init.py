@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ..errors import UsageError, writing
+from ..errors import UsageError
+from ..support.files import replace_file
 from .options import completing, emit
 
 if TYPE_CHECKING:
@@ -143,11 +144,9 @@ def _write(texts: Mapping[Path, str]) -> None:
     for path in filter(os.path.lexists, texts):
         raise UsageError(f"{path} exists already; remove it, or choose another name.")
     for path, text in texts.items():
-        with writing(path):
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text, encoding="utf-8")
-            if not path.suffix:  # a test command
-                path.chmod(0o755)
+        replace_file(path, text)
+        if not path.suffix:  # a test command
+            path.chmod(0o755)
 
 
 def _class_name(stem: str) -> str:

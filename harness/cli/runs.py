@@ -23,7 +23,7 @@ from ..report.text import plural, render_table
 from ..store.directory import RunDirectory, is_run
 from ..store.ignoring import is_store
 from ..support.durations import seconds_in
-from .options import COUNT, PATH, all_of, emit, json_option, store_option
+from .options import COUNT, PATH, ListingGroup, all_of, emit, json_option, refuse_options, store_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -96,7 +96,7 @@ def open_index(store: Path, *, rebuild: bool = False) -> Iterator[Index]:
         yield index
 
 
-@click.group(invoke_without_command=True)
+@click.group(cls=ListingGroup, invoke_without_command=True)
 @query_options
 @store_option
 @click.option("--limit", type=COUNT, default=30, help="Maximum runs to list.")
@@ -115,6 +115,8 @@ def runs(store: Path, *, limit: int, form: str, rebuild: bool, **wanted: str | N
     """
     if click.get_current_context().invoked_subcommand is not None:
         return
+    if form in ("junit", "github"):
+        refuse_options(["--limit"], f"is not for --format {form}, which has all runs")
     query = Query(**wanted)
     with open_index(store, rebuild=rebuild) as index:
         everything = form in ("junit", "github")

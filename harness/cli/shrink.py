@@ -13,7 +13,7 @@ from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..errors import INVALID, UsageError
 from ..plugins.allowed_code import allowing
 from ..replay.file import read_replay
-from ..report.simulated_failure import write_failure
+from ..report.simulated_failure import refuse_foreign_files, write_failure
 from ..report.text import plural
 from ..runner.signals import interrupts
 from ..shrink.shrinker import DEFAULT_TIME, Shrunk, Size, processors
@@ -71,6 +71,9 @@ def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
     case = case_to_shrink(run)
     if options["on"]:
         raise UsageError(f"--on is for a run of servers on SSH hosts, and {run} is simulated.")
+    beside = None if run.is_dir() else run.with_name(f"{run.stem}.shrunk.json")
+    if output := options["output"] or beside:
+        refuse_foreign_files(output)
     seconds = options["seconds"] or (None if options["runs"] else DEFAULT_TIME)
     # What was found before an interrupt is worth keeping.
     with interrupts() as interrupted, Progress() as shown:
@@ -83,8 +86,7 @@ def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
             interrupted=interrupted,
             progress=shown,
         )
-    beside = run / f"shrunk-{shrunk.kind}.json" if run.is_dir() else run.with_name(f"{run.stem}.shrunk.json")
-    return hand_over(shrunk, options["output"] or beside, json_output=json_output)
+    return hand_over(shrunk, output or run / f"shrunk-{shrunk.kind}.json", json_output=json_output)
 
 
 def case_to_shrink(run: Path) -> RunSpec:

@@ -36,7 +36,8 @@ def shrink_real(directory: RunDirectory, options: Mapping[str, Any], *, json_out
             progress=show_step,
         )
     plan = f"plan:   {result['plan']}\n" if result["plan"] else ""
-    paths = f"{plan}repeat: {result['replay']}"
+    others = "".join(f"other bug: {path}\n" for path in result["other_runs"])
+    paths = f"{others}{plan}repeat: {result['replay']}"
     emit(json.dumps(result) if json_output else f"{render_shrunk(result)}\n\n{paths}")
     return INVALID if result["repeated"] else UNKNOWN
 

@@ -6,7 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 from ..analysis.pipeline import check_source
 from ..errors import UsageError
-from .output_files import with_context, write_text
+from ..support.files import replace_file
+from ..support.outputs import PAGE, refuse_foreign
+from .output_files import with_context
 from .witness.page import render_page
 
 if TYPE_CHECKING:
@@ -32,5 +34,6 @@ def write_history_report(path: Path, options: CheckOptions) -> tuple[Path, dict[
         raise UsageError(verdict.reason)
     target = path / REPORT if path.is_dir() else path.with_name(f"{path.name}.{REPORT}")
     document = with_context(verdict)
-    write_text(target, render_page(document, verdict.history, verdict.certificate))
+    refuse_foreign(target, PAGE)
+    replace_file(target, render_page(document, verdict.history, verdict.certificate))
     return target, document

@@ -383,4 +383,4 @@ def render_shrink_step(step: ShrinkStep) -> str:
     if SPARE in step.settings:
         disk += f" with --spare {shlex.quote(step.settings[SPARE])}"
     outcome = "recurred" if step.failed else "did not recur"
-    return f"run {step.number}: {size}{disk}: the violation {outcome}"
+    return f"run {step.number}: {size}{disk}: the violation {outcome}{f'. {step.other}' * bool(step.other)}"

@@ -17,6 +17,7 @@ from ..replay.simulated_run import keep_case
 from ..store.directory import place_run
 from ..store.recognise import REPLAY, RUN_SUFFIX
 from ..support.files import replace_file
+from ..support.outputs import DIAGRAM, REPLAY_FILE, STORY_TEXT, refuse_foreign
 from ..verdict import conclude
 from .cause import cause_to_json, render_cause
 from .cause_page import render_cause_page
@@ -63,6 +64,15 @@ def by_cause(
     return Explanation(
         f"{render_cause(cause)}\n{hint}", cause_to_json(cause), lambda: render_cause_page(cause, str(file))
     )
+
+
+def refuse_foreign_files(path: Path) -> None:
+    """Raise `UsageError` if `write_failure` would replace a file that is not ours, at `path` or beside it."""
+    if path.suffix in (".txt", ".svg"):
+        raise UsageError(f"{path} would be replaced by the story or the diagram; let the name end in .json.")
+    refuse_foreign(path, REPLAY_FILE)
+    refuse_foreign(path.with_suffix(".svg"), DIAGRAM)
+    refuse_foreign(path.with_suffix(".txt"), STORY_TEXT)
 
 
 def write_failure(case: RunSpec, path: Path) -> tuple[Replay, str]:

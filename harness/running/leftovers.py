@@ -4,18 +4,25 @@ Data is removed if it is provably ours, and its run is dead:
 
     its name has the check digits of `new_data_name`,
     it has a *pulse*, which is something that only we write, and that a live run keeps changing,
-    and that pulse has stood still for `SILENCE_SECONDS`.
+    and that pulse has stood still for `DEAD_SECONDS`.
 
-Releases up to 0.6.0 made names without check digits. Such data is removed only if the user names it.
+A run that is only suspended, as on a sleeping laptop, is silent too, and would blame the server for the loss
+of its data. So the first look only notes the pulse in the state folder, and a later one removes the data.
+
+Data that the user names is removed at once, unless its pulse changes. Releases up to 0.6.0 made names without
+check digits, so their data is removed only in that way.
 """
 
 from __future__ import annotations
 
+import hashlib
 import time
 from collections import defaultdict
+from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import UsageError
+from ..support.state import state_folder
 from .names import data_name_of, has_check_digits
 
 if TYPE_CHECKING:
@@ -23,10 +30,11 @@ if TYPE_CHECKING:
 
 OPTION = "--name"
 SILENCE_SECONDS = 8.0
-"""A run counts as dead if its data has not changed for this many seconds.
+"""How long a pulse is watched, to see whether its run is going on.
 
 A live run writes a heartbeat once a second, but may first have to give up on an endpoint or two.
 """
+DEAD_SECONDS = 24 * 3600.0
 SAMPLE_SECONDS = 0.05
 NAMES_SHOWN = 3
 
@@ -81,14 +89,33 @@ def triage(
     for data_name, own in found.items():
         if data_name in live or data_name in changed:
             kept.append(f"Left alone, because its run is still going on: {some_of(own)}.")
-        elif data_name in named or first.get(data_name) is not None:
+        elif data_name in named or _has_long_been_silent(data_name, first.get(data_name)):
             removable.append(data_name)
+        elif first.get(data_name) is not None:
+            kept.append(
+                f"Left alone, because its run may only be suspended: {some_of(own)}. Clean up again in a "
+                f"day, or if you know that the run is dead, add {OPTION} {data_name}."
+            )
         else:
             kept.append(
                 "Left alone, because nothing but its name suggests that splitbrain made it: "
                 f"{some_of(own)}. If an earlier release has left it, add {OPTION} {data_name}."
             )
     return Triage(removable, kept)
+
+
+def _has_long_been_silent(data_name: str, pulse: object) -> bool:
+    """Return whether an earlier look, long ago, saw the same pulse. Note it for later if it is new."""
+    if pulse is None:
+        return False
+    digest = hashlib.sha256(repr(sorted(map(repr, pulse)) if isinstance(pulse, set) else pulse).encode())
+    with suppress(OSError, RuntimeError):
+        note = state_folder() / "silent" / f"{data_name}-{digest.hexdigest()[:16]}"
+        if not note.exists():
+            note.parent.mkdir(parents=True, exist_ok=True)
+            note.touch()
+        return time.time() - note.stat().st_mtime >= DEAD_SECONDS
+    return False
 
 
 def _changing(first: dict[str, object], pulse: Callable[[str], object]) -> set[str]:

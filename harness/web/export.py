@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from ..errors import UsageError
 from ..store.masking import mask_page
+from ..support.outputs import PAGE, RUN_ARCHIVE, write_output
 from .run_links import rewrite_links
 
 if TYPE_CHECKING:
@@ -30,7 +31,7 @@ def export(site: Site, folder: Path, progress: Callable[[int], None]) -> int:
     """Write every page that the first one leads to into a folder; return how many there are.
 
     Raises:
-        UsageError: the folder can't be written.
+        UsageError: the folder can't be written, or a file in it would be replaced that is not ours.
     """
     done: dict[str, str] = {}
     waiting = ["/"]
@@ -48,7 +49,8 @@ def export(site: Site, folder: Path, progress: Callable[[int], None]) -> int:
             done[address] = file_of(address)
             page = site.page(address)
             text = mask_page(rewrite_links(address, page.text, to_files), site.secrets)
-            (folder / done[address]).write_bytes(page.download or text.encode("utf-8", "replace"))
+            content = page.download or text.encode("utf-8", "replace")
+            write_output(folder / done[address], content, RUN_ARCHIVE if page.download else PAGE)
             progress(len(done))
     except OSError as error:
         raise UsageError(f"The pages can't be written to {folder}: {error.strerror}.") from error

@@ -1,6 +1,7 @@
 """What a run leaves on a running system however it ends, and who may contact one."""
 
 import json
+import os
 import shlex
 import signal
 from contextlib import suppress
@@ -128,6 +129,9 @@ def test_another_machine_removes_a_run_only_once_it_is_dead(splitbrain, store, w
     assert "its run is still going on" in from_another_machine().out
     process.kill()
     splitbrain.finish(process)
+    assert "its run may only be suspended" in from_another_machine().out
+    (note,) = (splitbrain.folder / "other/splitbrain/silent").iterdir()
+    os.utime(note, (0, 0))
     assert "Removed splitbrain_" in from_another_machine().out
     here = splitbrain("clean", "--at", store.url)
     assert (here.code, "was not found" in here.out, "Removed" in here.out) == (2, True, False)

@@ -124,6 +124,7 @@ def test_only_what_is_provably_ours_or_named_is_dropped(shop, tmp_path, monkeypa
 
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     monkeypatch.setattr("splitbrain.running.leftovers.SILENCE_SECONDS", 0)
+    monkeypatch.setattr("splitbrain.running.leftovers.DEAD_SECONDS", -1)
     ours = new_data_name()
     with_other_columns = new_data_name()
     old = "splitbrain_202612300408"

@@ -43,8 +43,10 @@ from ...shrink.real import PlanShrinker, ShrunkPlan
 from ...spec.record import read_record, system_name
 from ...spec.resolve import resolve
 from ...store.directory import RunDirectory
+from ...support.outputs import PLAN, refuse_foreign
 from ...support.server_settings import DISK, SPARE
 from ...support.typed_json import to_json
+from .other_bugs import OtherBugs
 from .runs import write_plan
 
 if TYPE_CHECKING:
@@ -73,12 +75,15 @@ class ShrinkStep(NamedTuple):
     kind: str
     failed: bool = False
     error: str = ""
+    other: str = ""
+    """A sentence on another bug that the run showed, and where that run is kept."""
 
 
 class _Reruns:
     """Runs the fault plans that shrinking tries, in a scratch store, and remembers a failing run of each.
 
     `anomalies` are those of the original run, each with whether it counts as the failure to preserve.
+    `others` is shown each run, in case it has another bug.
     """
 
     def __init__(
@@ -88,8 +93,11 @@ class _Reruns:
         anomalies: Mapping[str, bool],
         store: Path,
         progress: Callable[[ShrinkStep], None],
+        *,
+        others: OtherBugs,
     ) -> None:
         self._progress = progress
+        self._others = others
         self.spec = spec
         self._kind = kind
         self._anomalies = anomalies
@@ -102,7 +110,7 @@ class _Reruns:
     def with_setting(self, name: str, value: str) -> _Reruns:
         """Return a copy of this object whose runs have the setting `name` changed to `value`."""
         spec = replace(self.spec, settings={**self.spec.settings, name: value})
-        reruns = _Reruns(spec, self._kind, self._anomalies, self._store, self._progress)
+        reruns = _Reruns(spec, self._kind, self._anomalies, self._store, self._progress, others=self._others)
         reruns._numbers = self._numbers
         return reruns
 
@@ -129,13 +137,14 @@ class _Reruns:
             if violation["kind"] == self._kind
         ]
         shown = [anomaly for anomaly in found if "" in self._wanted or anomaly in self._wanted]
+        other = self._others.keep_if_new(run, verdict.to_json()["violations"])
         if failed := bool(shown):
             self.failures[repr(plan)] = run.path
             if shown[0] != found[0]:
                 run.write(HEADLINE, {"version": 1, "shape": shown[0]})
         else:
             shutil.rmtree(run.path)
-        self._progress(ShrinkStep(number, plan, self.spec.settings, self._kind, failed))
+        self._progress(ShrinkStep(number, plan, self.spec.settings, self._kind, failed, other=other))
         if outcome.interrupted and not failed:
             return None  # the violation might still have come
         return failed
@@ -185,7 +194,9 @@ def shrink_run(
         )
     system = prepare_again(spec).resolved.system
     if output is not None:  # fail now if the result can't be written
-        write_plan(output, spec.plan)
+        refuse_foreign(output, PLAN, "--output")
+        if not output.exists():
+            write_plan(output, spec.plan)
     else:
         with writing(folder):
             tempfile.TemporaryFile(dir=folder).close()
@@ -195,7 +206,8 @@ def shrink_run(
     ]
     records, strikes = _suspects(directory, violations)
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:
-        reruns = _Reruns(spec, kind, anomalies_to_repeat(violations), Path(store), progress)
+        others = OtherBugs(directory)
+        reruns = _Reruns(spec, kind, anomalies_to_repeat(violations), Path(store), progress, others=others)
         shrunk = PlanShrinker(
             reruns,
             suspects=list(dict.fromkeys(record.series or record.id for record in records)),
@@ -235,6 +247,7 @@ def shrink_run(
         "interrupted": reruns.interrupted,
         "faults": to_json(shrunk.plan)["faults"],
         "files": [str(path) for path in (output, example) if path is not None],
+        "other_runs": [str(path) for path in others.kept],
         "plan": output and str(output),
         "replay": shlex.join(
             ["splitbrain", "replay", str(example or folder), *place, *allowing(spec.endpoints.values())]
@@ -322,7 +335,9 @@ def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path 
 
     The ID may have changed, since it names the faults that the failure needs.
     """
-    kept = {name: value for name, value in result.items() if name not in ("files", "plan", "replay")}
+    kept = {
+        name: value for name, value in result.items() if name not in ("files", "other_runs", "plan", "replay")
+    }
     verdict = directory.read("verdict.json")
     with suppress(OSError):  # with --output, the run itself need not be writable
         for run in (*([RunDirectory(example)] if example else []), directory):

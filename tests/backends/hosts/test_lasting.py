@@ -81,11 +81,14 @@ class TestOnThisMachine:
         assert "since they were down" in capsys.readouterr().out
         assert (hosts.folder.exists(), HOSTS.exists()) == (False, False)
 
-    def test_clean_removes_only_the_hosts_whose_file_is_gone(self):
+    def test_clean_spares_hosts_that_are_up_and_says_how_to_remove_them(self, capsys):
         lost = create(HOSTS, 1, bare=True)
         kept = create(Path("other"), 1, bare=True)
-        HOSTS.unlink()
+        HOSTS.rename("moved")
         assert main(["clean"]) == 0
+        assert ssh(lost, "h1", "true").returncode == 0
+        assert f"hosts remove '{lost.folder}'`" in capsys.readouterr().out
+        assert main(["hosts", "remove", str(lost.folder)]) == 0
         assert (all_lasting_hosts(), lost.device in devices()) == ([kept], False)
         assert ssh(kept, "h1", "true").returncode == 0
 

@@ -24,6 +24,7 @@ from ipaddress import IPv4Network
 from typing import TYPE_CHECKING
 
 from ....errors import UndecidedError, UsageError, writing
+from ....support.files import replace_file
 from ....support.platforms import is_linux, needs_linux
 from ....support.python import python_command
 from ....support.state import state_folder
@@ -86,6 +87,11 @@ class LastingHosts:
             if self.is_named_in(self.listing):
                 return self.listing.readlink()
         return None
+
+    @property
+    def name_for_removal(self) -> Path:
+        """What `hosts remove` takes for them: their hosts file, or their folder if that file is gone."""
+        return self.hosts_file or self.folder
 
     def is_named_in(self, file: Path) -> bool:
         """Return whether a hosts file names these hosts. Raises OSError if it can't be read."""
@@ -155,8 +161,7 @@ def create(file: Path, count: int, *, bare: bool = False) -> LastingHosts:
         with hosts.lock.open("wb") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             hosts.listing.symlink_to(file.resolve())
-            with writing(file):
-                file.write_text("\n".join(hosts.lines(count)) + "\n", encoding="utf-8")
+            replace_file(file, "\n".join(hosts.lines(count)) + "\n")
             keeper = _start_keeper(hosts, count, lock.fileno(), bare=bare)
         _await_hosts(keeper)
     except BaseException:
@@ -195,7 +200,8 @@ def hosts_of(file: Path) -> LastingHosts:
     """
     made = all_lasting_hosts()
     for hosts in made:
-        if hosts.is_named_in(file) if file.is_file() else hosts.listing.resolve() == file.resolve():
+        places = (hosts.listing.resolve(), hosts.folder.resolve())
+        if hosts.is_named_in(file) if file.is_file() else file.resolve() in places:
             return hosts
     others = [str(hosts.hosts_file) for hosts in made if hosts.hosts_file]
     advice = f" It has made those of {', '.join(others)}." if others else ""
