@@ -1,6 +1,6 @@
 """The agent of a remote host: a supervisor with port reservation, a lease and file transfer.
 
-    {"reserve": {nodes, ports: [first, last]}} -> {"addresses": [...]}, which are all that this host has, and
+    {"reserve": {nodes, ports: [first, last]}} -> {"network": {addresses, services}} of this host, and
                                                   {"reserved": {node: [client port, peer port]}}
                                                   or {"unfit": {"step": "ports", "why": text}}
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
@@ -37,6 +37,7 @@ from .leftovers import CLOSED, clean, end
 from .load import measure_load
 from .log_times import LOG_TIMES
 from .network.aliases import own_addresses
+from .network.bystanders import services_here
 from .network.host_links import EVERYWHERE
 from .node_data import compressed, copy_data, data_files
 from .supervisor import Supervisor, raise_open_file_limit
@@ -95,7 +96,7 @@ class HostAgent(Supervisor):
 
         return Depot(self._directory, self.pipe.write, self._guard.renew, self.mounts)
 
-    def _reserve(self, nodes: list[str], ports: tuple[int, int]) -> None:
+    def _reserve(self, nodes: list[str], ports: tuple[int, int], *, is_remote: bool = False) -> None:
         """Reserve two ports per node for the whole run, so that they are free at each restart.
 
         A bound port is refused to others, unless it isn't listening and both sockets have SO_REUSEADDR. So
@@ -119,7 +120,8 @@ class HostAgent(Supervisor):
                     holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                     self._reserved.append(holder)
                     numbers.append(number)
-        self.pipe.write({"addresses": own_addresses()})
+        services = services_here() if is_remote else []
+        self.pipe.write({"network": {"addresses": own_addresses(), "services": services}})
         self.pipe.write({"reserved": reserved})
 
     def _open(self, fields: Mapping[str, Any]) -> None:

@@ -55,6 +55,9 @@ class Placement(ABC):
         """Return the part of an agent's configuration (`Site`) that is specific to its host."""
         return {"launches": {node: self.cluster.launches[node] for node in self.nodes_of(host)}}
 
+    def knock(self) -> None:  # noqa: B027  only remote hosts keep strangers out
+        """Make this machine known to the nodes' hosts, while the cluster forms."""
+
     @abstractmethod
     def address(self, host: str) -> str:
         """Return the address at which clients reach a host."""

@@ -17,6 +17,7 @@ from ..backends.hosts.inventory import NamedHost, read_host, read_hosts
 from ..errors import UsageError, meant
 from ..limits import TESTS
 from ..plugins import registry
+from ..plugins.allowed_code import hosts_came_with
 from ..plugins.source_files import is_path
 from ..runner.plan_choice import named_bugs
 from ..runner.prepare import find_properties
@@ -319,7 +320,9 @@ class _Reader:
         name = "".join(text.split()[:1])
         file = self._path.parent / text
         is_file = os.path.isfile(file) or ("/" in name and "://" not in name)  # noqa: PTH113  it never raises
-        return read_hosts(file) if is_file else (read_host(text),)
+        hosts = read_hosts(file) if is_file else (read_host(text),)
+        hosts_came_with(self._path, [host.line() for host in hosts])
+        return hosts
 
     def _word(self, name: str, word: str | None) -> Any:
         """Convert `word`, which the campaign file gives for the key `name`, to the value of a test's field.

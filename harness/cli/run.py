@@ -158,8 +158,11 @@ def refuse_extra_arguments(system: str, arguments: tuple[str, ...]) -> None:
 def find_hosts(named: tuple[str, ...], listed: Path | None) -> tuple[NamedHost, ...]:
     """Return the hosts that were named on the command line and in a file."""
     from ..backends.hosts.inventory import read_host, read_hosts
+    from ..plugins.allowed_code import remember_hosts
 
-    return (*map(read_host, named), *(read_hosts(listed) if listed is not None else ()))
+    hosts = (*map(read_host, named), *(read_hosts(listed) if listed is not None else ()))
+    remember_hosts(host.line() for host in hosts)
+    return hosts
 
 
 def show_run(

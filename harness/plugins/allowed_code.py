@@ -14,6 +14,10 @@ runs (`guard`), a source file is loaded only if
 The same applies to an image or path that a run names as its server (`servers/builds.py`). An image is fetched
 only if it is named, even if it was allowed before.
 
+A stored run or a campaign's file may also name SSH hosts, whose links a run would cut, and a configuration of
+OpenSSH, which can run commands here. They are used only if this user has named or made those hosts before, or
+if `--allow` names the file that they came with. That is remembered too.
+
 Code of this package or of a registered plug-in is always loaded. A program that uses this package as a
 library names its code itself, and is not guarded.
 """
@@ -79,6 +83,7 @@ class Guard:
         self._modules: set[str] = set()
         self._foreign: set[Path] = set()
         self._allowed_copies: set[str] = set()
+        self._sources_of_hosts: dict[str, Path] = {}
         for place in references:
             if place.lower().endswith((".py", ".toml")) or "/" in place:
                 self._named.add(Path(place).expanduser().resolve())
@@ -207,6 +212,33 @@ class Guard:
         self._builds.add(build)
         self._remember({_build_key(build): Path(build)})
 
+    def remember_hosts(self, hosts: Iterable[str]) -> None:
+        """Remember SSH hosts that the user has named, each as a line of a hosts file."""
+        self._remember({_host_key(host): Path(host) for host in hosts})
+
+    def hosts_came_with(
+        self, source: Path, hosts: Sequence[str], run: str = "", files: Iterable[Path] = ()
+    ) -> None:
+        """Note the run or file that names some hosts. `run` and `files` are as for `trust_own_run`."""
+        if any(_own_key(run, file) in self._remembered for file in files):
+            self.remember_hosts(hosts)
+        self._sources_of_hosts |= dict.fromkeys(hosts, source)
+
+    def admit_hosts(self, hosts: Sequence[str]) -> None:
+        """Raise `UsageError` unless the user has named some SSH hosts, or allowed what they came with."""
+        for host in hosts:
+            source = self._sources_of_hosts.get(host)
+            if source is None or _host_key(host) in self._remembered or _is_made_here(host):
+                continue
+            if _holds(self._foreign, source.resolve()):
+                continue
+            raise UsageError(
+                f"{source} would log in to {', '.join(hosts)}, and inject faults there. You have never named "
+                f"those hosts on this machine; if you trust it, add {shlex.join([OPTION, str(source)])}"
+                f"{', or use --on netns' * source.is_dir()}."
+            )
+        self.remember_hosts(hosts)
+
     def remember_own_run(self, run: str, files: Iterable[Path]) -> None:
         """Remember which of a new run's `files` the user has named, so that its replays may load them.
 
@@ -238,6 +270,27 @@ def run_with_copy(file: Path) -> Path | None:
     """Return the run directory whose `code` folder contains `file`, or None if it is no run's copy."""
     folders = (each.parent for each in (file, *file.parents) if each.name == CODE)
     return next((each for each in folders if os.path.isfile(each / "run.json")), None)  # noqa: PTH113  it never raises
+
+
+def _host_key(host: str) -> str:
+    """Return a digest of a host's line. The next run may bring another `config` under the same name."""
+    named = (word.removeprefix("config=") for word in shlex.split(host) if word.startswith("config="))
+    files = [Path(name).resolve() for name in named]
+    brought = [digest(file) for file in files if file.is_file() and _lies_in_a_run(file)]
+    return _sha256(repr(("host", host, [*map(str, files)], brought)).encode())
+
+
+def _is_made_here(host: str) -> bool:
+    """Return whether a line names a host of this user's `splitbrain hosts create`, and nothing else."""
+    name, *settings = shlex.split(host)
+    with contextlib.suppress(RuntimeError):
+        made = [[f"config={file}"] for file in state_folder().glob("hosts/*/config")]
+        return re.fullmatch(r"h\d+", name) is not None and settings in made
+    return False
+
+
+def _lies_in_a_run(file: Path) -> bool:
+    return any(os.path.isfile(folder / "run.json") for folder in file.parents)  # noqa: PTH113  it never raises
 
 
 def _option_for(path: Path) -> str:
@@ -345,6 +398,9 @@ admit_program = _if_guarded(Guard.admit_program)
 admit_beside = _if_guarded(Guard.admit_beside)
 admit_build_command = _if_guarded(Guard.admit_build_command)
 admit_build = _if_guarded(Guard.admit_build)
+admit_hosts = _if_guarded(Guard.admit_hosts)
+hosts_came_with = _if_guarded(Guard.hosts_came_with)
+remember_hosts = _if_guarded(Guard.remember_hosts)
 remember_build = _if_guarded(Guard.remember_build)
 remember_own_run = _if_guarded(Guard.remember_own_run)
 trust_own_run = _if_guarded(Guard.trust_own_run)

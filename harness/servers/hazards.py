@@ -12,7 +12,7 @@ what follows depends on whether an ordinary account can ask about it:
 
     PostgreSQL      Refused: `publication`, `change-feed`, `event-trigger`, `connections`.
     MariaDB, MySQL  Refused: `maybe-replica`, `connections`, `quota`.
-    Redis           Refused: `maybe-replica`. Only a remark: `memory-limit`, `connections`, `change-feed`.
+    Redis           Refused: `maybe-replica`, `memory-limit`. Only a remark: `connections`, `change-feed`.
     etcd            Only a remark: `quota`.
     MongoDB         Only a remark: `connections`, `change-feed`, `replica`.
     S3              Refused: `object-lock`. Only a remark: `bucket-replication`, `change-feed`, `undeletable`.

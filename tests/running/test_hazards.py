@@ -290,7 +290,8 @@ def test_an_account_that_may_not_look_is_told_so_and_the_options_of_redis_py_wor
     redis = Redis(own, "--unixsocket", socket, "--user", "ann", "on", "nopass", "~*", "+@all", "-@dangerous")
     options = "socket_timeout=5&health_check_interval=9&retry_on_timeout=true&db=1&client_name=me"
     for url in (f"redis://ann:any@127.0.0.1:{redis.port}?{options}", f"unix://ann:any@{socket}?{options}"):
-        ended = splitbrain("run", "redis", "--at", url, *BRIEFLY)
+        assert_refused(splitbrain("run", "redis", "--at", url), "memory-limit")
+        ended = splitbrain("run", "redis", "--at", url, "--accept", "memory-limit", *BRIEFLY)
         assert "whether it is near its maxmemory" in ended.out.replace("\n    ", " "), ended
 
 
@@ -298,7 +299,8 @@ def test_an_account_that_may_not_look_is_told_so_and_the_options_of_redis_py_wor
 def test_what_was_not_checked_is_said_before_the_first_write(splitbrain, own):
     redis = Redis(own, "--user", "ann", "on", "nopass", "~*", "+@all", "-@dangerous")
     redis.db.client_pause(600_000, all=False)  # so that no write can come first
-    process = splitbrain.start("run", "redis", "--at", redis.url.replace("//", "//ann:any@"))
+    url = redis.url.replace("//", "//ann:any@")
+    process = splitbrain.start("run", "redis", "--at", url, "--accept", "memory-limit")
     assert any("Not checked" in line for line in process.stderr)
     assert not redis.db.keys()
     process.kill()
@@ -422,6 +424,28 @@ def test_mongodb_is_refused_under_a_change_stream_and_as_a_member_on_its_own(spl
     process.wait()
     host, *_ = owners.mongod(own, "a")
     assert_refused(splitbrain("run", "mongodb", "--at", f"mongodb://{host}/shop"), "replica")
+
+
+@pytest.mark.nightly(in_turn=True)
+@pytest.mark.needs("minio")
+@pytest.mark.parametrize("versioning", ["Enabled", "Suspended", None])
+def test_a_bucket_is_cleaned_in_batches(own, versioning):
+    from splitbrain.running.adapters.s3 import RunningS3
+
+    _, db = owners.minio(own)
+    db.create_bucket(Bucket="shop")
+    if versioning:
+        db.put_bucket_versioning(Bucket="shop", VersioningConfiguration={"Status": versioning})
+    adapter = RunningS3()
+    adapter.bucket = "shop"
+    adapter.guest_prefix = "splitbrain_0123456789ab_"
+    for key in ("owners", *(f"{adapter.guest_prefix}{number % 30} &" for number in range(60))):
+        db.put_object(Bucket="shop", Key=key, Body=b"")
+    calls = []
+    db.meta.events.register("before-call.s3", lambda model, **_: calls.append(model.name))
+    adapter.remove_guest(db)
+    assert (calls.count("DeleteObjects"), calls.count("DeleteObject")) == (1, 0)
+    assert (adapter.guest_names(db), len(owners.keys_in(db, "shop"))) == ([], 1)
 
 
 @pytest.mark.nightly(in_turn=True)

@@ -50,9 +50,10 @@ class Rule(NamedTuple):
     """By default, drops count as "dropped", or as "lost" if by chance. "" counts nothing."""
     leaving: bool = False
     protocol: Literal["tcp", "udp", "icmpv6"] = "tcp"
-    """The protocol to which `port` refers. A rule for "icmpv6" matches that, without a port."""
+    """The protocol to which the ports refer. A rule for "icmpv6" matches that, without a port."""
     header_words: int | None = None
     """Match only TCP segments without data whose header has this length."""
+    peer_port: int | None = None
 
     @property
     def ipv6(self) -> bool:
@@ -152,6 +153,8 @@ class Nftables(Firewall):
             words.append(f"{'ip6' if rule.ipv6 else 'ip'} {address} {rule.peer}")
         if rule.port is not None:
             words.append(f"{rule.protocol} {port} {rule.port}")
+        if rule.peer_port is not None:
+            words.append(f"{rule.protocol} {'dport' if rule.leaving else 'sport'} {rule.peer_port}")
         if rule.protocol == "icmpv6":
             words.append("meta l4proto 58")  # by its number, since a host may lack /etc/protocols
         if rule.header_words is not None:
@@ -243,6 +246,8 @@ class Iptables(Firewall):
             words.append(f"{address} {rule.peer}")
         if rule.port is not None:
             words.append(f"-p {rule.protocol} {port} {rule.port}")
+        if rule.peer_port is not None:
+            words.append(f"-p {rule.protocol} {'--dport' if rule.leaving else '--sport'} {rule.peer_port}")
         if rule.protocol == "icmpv6":
             words.append("-p 58")
         if rule.header_words is not None:
@@ -318,11 +323,11 @@ def _is_local(address: str) -> bool:
     return True
 
 
-def find_firewall(name: str, journal: UndoJournal) -> Firewall:
+def find_firewall(name: str, journal: UndoJournal, lead: str = "Links can't be cut here.") -> Firewall:
     """Return the firewall that this host has.
 
     Raises:
-        OSError: none works. The message has each tool's error.
+        OSError: none works. The message begins with `lead`, and has each tool's error.
     """
     problems = []
     for firewall in (Nftables(name, journal), Iptables(name, journal)):
@@ -334,4 +339,4 @@ def find_firewall(name: str, journal: UndoJournal) -> Firewall:
             return firewall
     if all("is not installed" in problem for problem in problems):
         problems.append("Install the package nftables.")
-    raise OSError(f"Links can't be cut here. {' '.join(problems)}")
+    raise OSError(f"{lead} {' '.join(problems)}".lstrip())

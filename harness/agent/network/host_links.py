@@ -2,7 +2,7 @@
 
 A rule matches the sender's address and the receiving node's port. Each node sends on its own connection, so
 it affects one direction of one link, and neither ssh nor any client. A program with sockets of its own
-may use any port, so its rules match all but that of ssh.
+may use any port, so its rules match all but those of other services (`bystanders.py`).
 
 A host handles the links that begin or end at its nodes. Cuts and losses are applied on arrival
 (`firewall.py`), and delays on departure (`traffic_control.py`), so each is applied once.
@@ -26,6 +26,7 @@ from splitbrain.systems.external import OWN_SOCKETS
 from ..commands import UndoJournal
 from ..devices import NEED_DISKS
 from ..privileges import is_privileged
+from .bystanders import Bystanders
 from .firewall import (
     NEIGHBOUR_DISCOVERY,
     Firewall,
@@ -63,7 +64,10 @@ class RealLinks(Links):
         folder: Path,
         proxied: Callable[[Mapping[str, tuple[str, int]]], ProxiedLinks],
         aliases: Mapping[str, Sequence[str]] | None = None,
+        *,
+        bystanders: Bystanders | None = None,
     ) -> None:
+        self._bystanders = bystanders or Bystanders("", {}, {})
         self._aliases = aliases or {}
         self._addresses = addresses
         self._here = here
@@ -130,6 +134,8 @@ class RealLinks(Links):
         return self._firewall is not None
 
     def lay(self, fault: str, links: Iterable[tuple[str, str, Mapping[str, Any]]]) -> None:
+        if self._every_port:
+            self._bystanders.look()
         for_proxies = []
         for source, destination, fields in links:
             policy = LinkPolicy.of(fields)
@@ -172,13 +178,15 @@ class RealLinks(Links):
                     counter = self._counters.setdefault(fault, f"fault{len(self._counters)}")
                     rules += [match._replace(action="count", counter=counter) for match in matches]
                 rules += [match._replace(loss=1.0 if policy.cut else policy.loss) for match in matches]
+            if source in self._here and policy.cut:
+                rules += self._bystanders.requests_to(peer)
             slow = policy.delay or policy.jitter or policy.duplicate or policy.rate
             if self._proxies is None and source in self._here and slow:
                 shapes.append(Shape(peer, port, policy.delay, policy.jitter, policy.duplicate, policy.rate))
         if any(rule.ipv6 for rule in rules):
             rules.insert(0, NEIGHBOUR_DISCOVERY)
         if rules and self._every_port:
-            rules = [*sparing_ssh(), *rules]
+            rules = [*sparing_ssh(), *self._bystanders.sparing(), *rules]
         if rules and self._firewall is None:
             self._open_firewall()
         if self._firewall is not None:

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..commands import UndoJournal
 from ..lacking import LackError
+from .bystanders import Bystanders
 from .delay import DelayedLink
 from .firewall import (
     NEIGHBOUR_DISCOVERY,
@@ -50,6 +51,7 @@ class ServerLinks(Links):
     """The links of an agent's one node. `addresses` has each node's address, server port and probe port.
 
     `aliases` has the other addresses of each host, by its main one. Cuts and losses apply to them too.
+    `bystanders` are the hosts' other services, which no fault may hit.
     """
 
     def __init__(
@@ -59,7 +61,10 @@ class ServerLinks(Links):
         folder: Path,
         loop: Loop,
         aliases: Mapping[str, Sequence[str]] | None = None,
+        *,
+        bystanders: Bystanders | None = None,
     ) -> None:
+        self._bystanders = bystanders or Bystanders("", {}, {})
         self._addresses = addresses
         self._aliases = aliases or {}
         self._peers = {host: peer for peer, (host, _, _) in reversed([*addresses.items()])}
@@ -143,6 +148,7 @@ class ServerLinks(Links):
                 raise OSError(
                     "For a real server, packets can't be duplicated, and client traffic can't be delayed."
                 )
+        self._bystanders.look()
         self._faults[fault] = policies
         self._counters.setdefault(fault, f"fault{len(self._counters)}")
         self._apply()
@@ -218,6 +224,8 @@ class ServerLinks(Links):
         `of_link` returns the rules for one link, given that link and a rule that matches its packets.
         """
         yield from sparing_ssh()
+        # The rules of the queue need no ip6tables.
+        yield from (rule for rule in self._bystanders.sparing() if aliases is not None or not rule.ipv6)
         peers = dict(self._peers)
         for host, others in (aliases or {}).items():
             peers |= dict.fromkeys(others, self._peers[host])
@@ -225,6 +233,8 @@ class ServerLinks(Links):
             yield NEIGHBOUR_DISCOVERY
         for host, peer in peers.items():
             if self._node == self._neighbours[0]:
+                if aliases is not None and self._policy((self._node, peer)).cut:
+                    yield from self._bystanders.requests_to(host)
                 yield from of_link((peer, self._node), Rule(host))
                 yield from of_link((self._node, peer), Rule(host, leaving=True))
             # What is left for the rules below comes from clients.

@@ -73,6 +73,8 @@ class Launcher:
         self._loop = Loop(time.monotonic_ns)
         self._pipe = JsonPipe(self._loop.selector, os.dup(0), os.dup(1), self._order, lambda: self._exit(0))
         self._probes = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self._callers: set[str] = set()
+        """The addresses from which the run's token has come (`network/door.py`)."""
         self._config: dict[str, Any] = {}
         self._prepared: PreparedFolder | None = None
         """Set if this incarnation sets the node up."""
@@ -373,8 +375,15 @@ class Launcher:
         return True
 
     def _probed(self, _mask: int) -> None:
-        match self._probes.recv(512).decode(errors="replace").split():
-            case [token, source, number] if token == self._config["token"] and number.isdecimal():
+        packet, (caller, _port) = self._probes.recvfrom(512)
+        token, *words = packet.decode(errors="replace").split() or [""]
+        if token != self._config["token"]:
+            return
+        if caller not in self._callers:
+            self._callers.add(caller)
+            self._pipe.write({"caller": caller})
+        match words:
+            case [source, number] if number.isdecimal():
                 self._pipe.write({"probed": {"id": int(number), "src": source}})
 
     def _exited(self, code: int) -> None:

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import socket
 import struct
-import sys
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
+
+from ..network.sockets import address_in_table
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -96,12 +97,10 @@ def _from_netlink(family: int) -> Iterator[Listener]:
 def _from_table(table: str) -> Iterator[Listener]:
     """Parse `/proc/net/tcp` or `tcp6`. Field 1 is the local address, 3 the state, and 9 the inode.
 
-    An address is hexadecimal, in 32-bit words of the host's byte order. On x86, `0100007F:1F90` is
-    127.0.0.1:8080.
+    On x86, `0100007F:1F90` is 127.0.0.1:8080.
     """
     for fields in map(str.split, table.splitlines()[1:]):
         if int(fields[3], 16) == TCP_LISTEN:
-            address, _, port = fields[1].partition(":")
-            words = (int(address[start : start + 8], 16) for start in range(0, len(address), 8))
-            packed = b"".join(word.to_bytes(4, sys.byteorder) for word in words)
-            yield Listener(ip_address(packed), int(port, 16), int(fields[9]), packed != bytes(16))
+            digits, _, port = fields[1].partition(":")
+            address = address_in_table(digits)
+            yield Listener(address, int(port, 16), int(fields[9]), address.packed != bytes(16))

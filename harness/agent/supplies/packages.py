@@ -1,4 +1,4 @@
-"""Installs packages with apt or dnf, and starts none of their services, which would take a server's port."""
+"""Installs packages with apt or dnf, and lets none of their services start, now or at the next boot."""
 
 from __future__ import annotations
 
@@ -19,8 +19,25 @@ if TYPE_CHECKING:
 INSTALL_SECONDS = 1800.0
 QUOTED_LINES = 3
 
-APT = r"""
+KEEP_DISABLED = r"""
 exec 9</usr/sbin; flock 9
+enabled() {
+    find /etc/systemd/system/*.wants /etc/systemd/system/*.requires /etc/rc[2-5S].d -type l \
+        ! -name 'K[0-9][0-9]*' 2>/dev/null || :
+}
+before=$(enabled)
+disable_new() {
+    enabled | grep -vxF "$before" | while read -r link; do
+        case $link in
+            /etc/rc*) mv "$link" "${link%/*}/K${link##*/S}" ;;
+            *) rm "$link" ;;
+        esac
+    done
+}
+"""
+"""A package enables its service by a link, for systemd or for the old init. The new links are taken back."""
+
+APT = r"""
 policy=/usr/sbin/policy-rc.d
 if ! grep -qs SPLITBRAIN_INSTALLS $policy; then
     if [ -e $policy ] || [ -L $policy ]; then mv $policy $policy.before-splitbrain; fi
@@ -28,7 +45,7 @@ if ! grep -qs SPLITBRAIN_INSTALLS $policy; then
         '[ ! -x "$0.before-splitbrain" ] || exec "$0.before-splitbrain" "$@"' >$policy
     chmod 755 $policy
 fi
-trap 'mv $policy.before-splitbrain $policy 2>/dev/null || rm $policy' EXIT
+trap 'disable_new; mv $policy.before-splitbrain $policy 2>/dev/null || rm $policy' EXIT
 export SPLITBRAIN_INSTALLS=1 DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 waited=0
 until said=$(LC_ALL=C apt-get -qq update 2>&1 9<&-); do
@@ -46,10 +63,10 @@ apt waits only for dpkg's lock, so we wait for that of the lists. If an update f
 one dead repository, the old lists may still do.
 """
 
-DNF = 'dnf --quiet --assumeyes --setopt=install_weak_deps=False install "$@"'
+DNF = 'trap disable_new EXIT; dnf --quiet --assumeyes --setopt=install_weak_deps=False install "$@" 9<&-'
 """The packages of Fedora and its relatives start no service."""
 
-SCRIPTS = {"apt-get": APT, "dnf": DNF}
+SCRIPTS = {"apt-get": KEEP_DISABLED + APT, "dnf": KEEP_DISABLED + DNF}
 
 
 def package_manager() -> str:

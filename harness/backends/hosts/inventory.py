@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 PORTS = (20400, 20499)
 """The default port range for nodes."""
 MAX_LINE_CHARS = 10_000
+CHOICES = {"via": ("paramiko", "openssh"), "network": ("trusted",)}
 
 Client = Literal["paramiko", "openssh"]
 
@@ -41,6 +42,8 @@ class NamedHost(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=T
     via: Client | None = None
     config: str | None = None
     """A file for `ssh -F`."""
+    network: Literal["trusted"] | None = None
+    """Whether all who reach the host may use the test's servers, so that it needs no firewall."""
 
     def __post_init__(self) -> None:
         first, _, last = self.ports.partition("-")
@@ -83,9 +86,9 @@ def read_host(line: str) -> NamedHost:
             )
         if not value or key in given:
             raise UsageError(f"The host {name} needs exactly one value for `{key}`.")
+        if value not in CHOICES.get(key, [value]):
+            raise UsageError(f"The host {name}: `{key}` must be {' or '.join(CHOICES[key])}, not {value}.")
         given[key] = value
-    if given.get("via", "openssh") not in ("paramiko", "openssh"):
-        raise UsageError(f"The host {name}: `via` must be paramiko or openssh, not {given['via']}.")
     try:
         return NamedHost(name, **given)  # type: ignore[arg-type]  # checked above
     except ValueError as error:

@@ -20,8 +20,10 @@ from __future__ import annotations
 
 import base64
 import secrets
+import socket
 import time
 import zlib
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.contract import SECOND
@@ -91,6 +93,8 @@ class Hosts(Placement):
         """By node, the ports that its agent has reserved: for clients, and for peers."""
         self._all_addresses: dict[str, list[str]] = {}
         """All addresses of each host, by its main one."""
+        self._services: dict[str, list[tuple[str, int]]] = {}
+        """The ports that were open on each remote host before the run, by its main address."""
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
         """Each host's answers to the renewals of its lease. Each includes a reading of the host's clocks."""
         self._closing: set[str] = set()
@@ -152,7 +156,8 @@ class Hosts(Placement):
             client, peer = self._ports[node]
             # A server has a port of its own for clients, and needs the second one for probes.
             self.addresses[node] = (self.address(self.homes[node]), launch.get("port", client), peer)
-        return {"addresses": self.addresses, "aliases": aliases_among(self._all_addresses)}
+        aliases = aliases_among(self._all_addresses)
+        return {"addresses": self.addresses, "aliases": aliases, "services": self._services}
 
     def _upload_supplies(self, supplier: Supplier, logins: Logins) -> None:
         """Upload the files and packages that servers need, unless a host has failed.
@@ -172,7 +177,21 @@ class Hosts(Placement):
         self._lease_began = dict.fromkeys(self._lease_began, self.cluster.clock())
 
     def site_of(self, host: str) -> Mapping[str, Any]:
-        return super().site_of(host) if self._supplier is None else self._supplier.site(host)
+        site = super().site_of(host) if self._supplier is None else self._supplier.site(host)
+        if not self._hosts[host].is_exposed:
+            return site
+        addresses = {address for main, others in self._all_addresses.items() for address in (main, *others)}
+        with socket.socket(type=socket.SOCK_DGRAM) as route, suppress(OSError):
+            route.connect((self.address(host), 1))  # sends nothing
+            addresses.add(route.getsockname()[0])
+        return {**site, "guests": {"addresses": sorted(addresses), "ssh_client": not self._hosts[host].jump}}
+
+    def knock(self) -> None:
+        """Send the run's token to each server, whose host thereby learns our address (`network/door.py`)."""
+        for node, (address, _, probe_port) in self.addresses.items():
+            if self._hosts[self.homes[node]].is_exposed and self.cluster.records[node].is_server:
+                with socket.socket(type=socket.SOCK_DGRAM) as knock, suppress(OSError):
+                    knock.sendto(self.cluster.token.encode(), (address, probe_port))
 
     @property
     def _remotes(self) -> Mapping[str, Remote]:
@@ -263,8 +282,9 @@ class Hosts(Placement):
         match kind:
             case "host":
                 self._admit_agent(host, fields["identity"])
-            case "addresses":
-                self._all_addresses[self.address(host)] = fields
+            case "network":
+                self._all_addresses[self.address(host)] = fields["addresses"]
+                self._services[self.address(host)] = fields["services"]
             case "reserved":
                 self._ports.update(fields)
             case "deploying":
@@ -295,7 +315,12 @@ class Hosts(Placement):
         self.agents[host] = remote.pipe
         # The timeout counts from the last answer, so the host must answer once before it counts as up.
         remote.pipe.write({"lease": {"sent": self.cluster.clock()}})
-        remote.pipe.write({"reserve": {"nodes": self.nodes_of(host), "ports": remote.host.ports}})
+        wanted = {
+            "nodes": self.nodes_of(host),
+            "ports": remote.host.ports,
+            "is_remote": remote.host.is_remote,
+        }
+        remote.pipe.write({"reserve": wanted})
 
     def _store_chunk(self, name: str, data: str) -> None:
         """Store a chunk of a node's file. A host can't write outside that node's folder."""

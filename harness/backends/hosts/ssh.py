@@ -108,6 +108,7 @@ def _host(config: SshConfig) -> Host:
         named.folder or default_folder(config.one("user")),
         config.jump,
         is_remote=True,
+        is_exposed=named.network is None and not address.startswith("127."),
     )
 
 

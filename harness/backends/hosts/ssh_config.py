@@ -87,7 +87,9 @@ class SshConfig(NamedTuple):
         names = [host] if port == "22" else [f"[{host}]:{port}", host]
         if self.one("hostkeyalias"):
             names = [self.one("hostkeyalias")]
-        files = [path for path in map(self._expand, self.known_hosts_files) if os.access(path, os.R_OK)]
+        # `ssh -G` has filled in the tokens of these already, so a % that is left is part of the name.
+        named = (self._expand(name.replace("%", "%%")) for name in self.known_hosts_files)
+        files = [path for path in named if os.access(path, os.R_OK)]
         return [[key for path in files for key in _look_up(name, path)] for name in names]
 
     def identity_files(self) -> list[Path]:

@@ -2,8 +2,11 @@
 
 import os
 import re
+from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from hashlib import md5
 from typing import Any
 
 from botocore.exceptions import ClientError
@@ -26,6 +29,9 @@ from splitbrain.servers.hazards import (
 )
 from splitbrain.servers.s3 import S3Servers
 
+BATCH_OBJECTS = 500
+"""S3 takes up to 1,000, but a small store has to answer within the timeout of one call."""
+PARALLEL_DELETIONS = 8
 LARGEST_BYTES = 100_000
 OF_OBJECTS = {"cold_keys": 20, "largest": LARGEST_BYTES}
 FORBIDDEN, BAD_REQUEST, NOT_FOUND, NOT_IMPLEMENTED = 403, 400, 404, (405, 501)
@@ -165,18 +171,33 @@ class RunningS3(S3Servers):
     def remove_guest(self, db: Any) -> None:
         # What can't be deleted, such as a locked version, is found by `guest_names` afterwards.
         versions = self._versions(db, self.guest_prefix)
-        for entry in versions:
-            with suppress(ClientError):
-                db.delete_object(Bucket=self.bucket, Key=entry["Key"], VersionId=entry["VersionId"])
+        self._delete_all(db, [{"Key": entry["Key"], "VersionId": entry["VersionId"]} for entry in versions])
         for entry in self._uploads(db, self.guest_prefix):
             with suppress(ClientError):
                 db.abort_multipart_upload(Bucket=self.bucket, Key=entry["Key"], UploadId=entry["UploadId"])
         versioned = {entry["Key"] for entry in versions if entry["VersionId"] != "null"}
-        for entry in list(self._listed(db, "list_objects_v2", self.guest_prefix, "Contents")):
-            if entry["Key"] in versioned:
-                continue  # this would only hide it behind a delete marker
-            if db.delete_object(Bucket=self.bucket, Key=entry["Key"]).get("DeleteMarker"):
-                raise PermissionError("the bucket keeps versions, which this key may not list")
+        listed = self._listed(db, "list_objects_v2", self.guest_prefix, "Contents")
+        # Deleting a key that has versions would only hide it behind a delete marker.
+        objects = [{"Key": entry["Key"]} for entry in listed if entry["Key"] not in versioned]
+        if objects and db.delete_object(Bucket=self.bucket, **objects[0]).get("DeleteMarker"):
+            raise PermissionError("the bucket keeps versions, which this key may not list")
+        self._delete_all(db, objects[1:])
+
+    def _delete_all(self, db: Any, objects: Sequence[Mapping[str, str]]) -> None:
+        """Delete objects or versions in batches. If the store has no batches, delete several at a time."""
+
+        def delete(one: Mapping[str, str]) -> None:
+            with suppress(ClientError):
+                db.delete_object(Bucket=self.bucket, **one)
+
+        db.meta.events.register("before-sign.s3.DeleteObjects", _add_md5, unique_id="splitbrain-md5")
+        for first in range(0, len(objects), BATCH_OBJECTS):
+            batch = objects[first : first + BATCH_OBJECTS]
+            try:
+                db.delete_objects(Bucket=self.bucket, Delete={"Objects": batch, "Quiet": True})
+            except ClientError:
+                with ThreadPoolExecutor(PARALLEL_DELETIONS) as threads:
+                    list(threads.map(delete, batch))
 
     def _versions(self, db: Any, prefix: str) -> list[Mapping[str, Any]]:
         return self._listed_if_possible(db, "list_object_versions", prefix, "Versions", "DeleteMarkers")
@@ -203,6 +224,12 @@ class RunningS3(S3Servers):
             yield from (
                 entry for part in parts for entry in page.get(part, ()) if entry["Key"].startswith(prefix)
             )
+
+
+def _add_md5(request: Any, **_more: object) -> None:
+    """Add the checksum that older stores demand of a batch. botocore sends only a newer one."""
+    if "Content-MD5" not in request.headers:
+        request.headers["Content-MD5"] = b64encode(md5(request.body, usedforsecurity=False).digest()).decode()
 
 
 def _session_token(endpoint: Endpoint) -> str | None:

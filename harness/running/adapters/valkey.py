@@ -175,8 +175,9 @@ class RunningValkey(Valkey):
             "whether it is a replica",
             lambda: Absent() if (role := db.role()) == REPLICATES else role,
         )
-        # An account without the category @dangerous may not send INFO or CONFIG.
-        inspection.look_for(MEMORY_LIMIT, "whether it is near its maxmemory", lack_of_memory)
+        # An account without the category @dangerous may not send INFO or CONFIG. But a cache is usually full,
+        # and would evict its owner's keys for ours.
+        inspection.rule_out(MEMORY_LIMIT, "whether it is near its maxmemory", lack_of_memory)
         inspection.look_for(CONNECTIONS, "how many connections are free", lack_of_connections)
         inspection.look_for(CHANGE_FEED, "whether anyone is notified of new keys", notifications)
 

@@ -102,7 +102,10 @@ def test_an_upgrade_runs_the_version_that_is_here(machines, runs, tmp_path):
 def test_packages_are_installed_only_when_asked(machines, runs, tmp_path, manager):
     """The hosts have no way to a repository, so a script stands for the package manager."""
     wrapped(tmp_path, "shelf", 'ship = ["bin"]\npackages = { "/installed" = "engine" }')
-    write_script(tmp_path / "manager", 'policy-rc.d; echo "$* $?" >/installed')
+    wants = "/etc/systemd/system/multi-user.target.wants"
+    machines.shell("h1", f"mkdir -p {wants} /etc/rc2.d; ln -s x {wants}/ssh.service")
+    enable = f"ln -sf x {wants}/engine.service; ln -sf x /etc/rc2.d/S01engine"
+    write_script(tmp_path / "manager", f'policy-rc.d; echo "$* $?" >/installed; {enable}')
     machines.copy(tmp_path / "manager", Path(f"/usr/bin/{manager}"))
     write_script(tmp_path / "policy", "exit 0")
     machines.copy(tmp_path / "policy", Path("/usr/sbin/policy-rc.d"))
@@ -114,6 +117,7 @@ def test_packages_are_installed_only_when_asked(machines, runs, tmp_path, manage
         "engine",
         "101" if manager == "apt-get" else "0",
     ]
+    assert machines.shell("h1", f"ls {wants}; ls /etc/rc2.d").split() == ["ssh.service", "K01engine"]
     assert machines.shell("h1", "cat /usr/sbin/policy*") == (tmp_path / "policy").read_text()
 
 

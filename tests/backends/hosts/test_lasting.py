@@ -4,6 +4,7 @@ import json
 import os
 import signal
 import subprocess
+import sys
 import time
 from pathlib import Path
 
@@ -70,6 +71,23 @@ class TestOnThisMachine:
             (hosts.folder / name).unlink()
         SshdHosts.make_key(hosts.folder / "key")
         assert "Permission denied (publickey)" in ssh(hosts, "h1", "true").stderr
+
+    def test_a_host_is_like_a_real_one_in_an_awkward_place(self, tmp_path, monkeypatch):
+        (state := tmp_path / "100%d").mkdir()
+        monkeypatch.setenv("XDG_STATE_HOME", str(state))
+        subprocess.run(["ip", "route", "add", "196.0.0.0/6", "dev", "lo"], check=True)
+        script = f"""
+            mount -t tmpfs -o noexec tmpfs {state}
+            mount -t tmpfs tmpfs /usr/local/sbin; touch /usr/local/sbin/a
+            splitbrain() {{ {sys.executable} -m splitbrain "$@"; }}
+            splitbrain hosts create --count 1; trap 'splitbrain hosts remove' EXIT
+            splitbrain hosts check --hosts hosts
+            config={state}/splitbrain/hosts/0/config
+            scp -F $config hosts h1:/tmp/
+            ssh -F $config h1 'cat /tmp/hosts /sys/devices/system/cpu/possible /usr/local/sbin/a'
+            ssh -F $config h1 '! test -w /usr/local/sbin'
+        """
+        subprocess.run(["unshare", "--mount", "sh", "-ec", script], check=True)
 
     def test_after_a_crash_the_hosts_are_down_and_clean_removes_their_files(self, capsys):
         hosts = create(HOSTS, 1, bare=True)

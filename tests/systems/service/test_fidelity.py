@@ -90,3 +90,15 @@ def test_logs_and_swallowed_tracebacks_are_kept_as_python_prints_them(scripts):
     assert 'n1.py", line 4' in traceback
     assert traceback.endswith("KeyError: 'key'")
     assert "process.py" not in traceback
+
+
+def test_asctime_a_threads_id_and_its_hook_are_the_nodes_own(scripts):
+    script = """
+    threading.excepthook = lambda ended: print(ended.exc_type.__name__, ended.thread is thread, flush=True)
+    thread = threading.Thread(target=lambda: print(thread.native_id == threading.get_native_id()) or 1 / 0)
+    thread.start()
+    thread.join()
+    print(time.asctime() == time.ctime(), flush=True)
+    """
+    printed = scripts(script).run().printed["n1"]
+    assert [printed[0], *printed[-2:]] == ["True", "ZeroDivisionError True", "True"]

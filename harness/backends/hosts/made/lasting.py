@@ -34,7 +34,8 @@ from .sshd_hosts import host_names
 if TYPE_CHECKING:
     from pathlib import Path
 
-NETWORKS = tuple(IPv4Network("198.18.0.0/15").subnets(new_prefix=24))
+TEST_RANGE = IPv4Network("198.18.0.0/15")
+NETWORKS = tuple(TEST_RANGE.subnets(new_prefix=24))
 NEEDS = {
     "sshd": "openssh-server",
     "ssh": "openssh-client",
@@ -156,6 +157,8 @@ def create(file: Path, count: int, *, bare: bool = False) -> LastingHosts:
         is_ours = any(hosts.hosts_file == file.resolve() for hosts in all_lasting_hosts())
         advice = f"Remove its hosts with `splitbrain hosts remove {file}`" if is_ours else "Delete it"
         raise UsageError(f"{file} exists already. {advice}, or name another file.")
+    if not file.absolute().parent.is_dir():
+        raise UsageError(f"{file} can't be written: there is no folder {file.parent}.")
     hosts = _claim_network()
     try:
         with hosts.lock.open("wb") as lock:
@@ -228,8 +231,8 @@ def _claim_network() -> LastingHosts:
     printed = subprocess.run(command, capture_output=True, check=False, env={"PATH": SYSTEM_PATH}).stdout  # noqa: S603  as it says
     destinations = (route["dst"] for route in json.loads(printed or "[]"))
     routed = [IPv4Network(each, strict=False) for each in destinations if each != "default"]
-    # A VPN covers all addresses with two halves, which are default routes in all but name.
-    routed = [network for network in routed if network.prefixlen > 1]
+    # A VPN covers the internet with a few wide routes, which are default routes in all but name.
+    routed = [network for network in routed if network.subnet_of(TEST_RANGE)]
     with writing(_home()):
         _home().mkdir(parents=True, exist_ok=True)
         for number, network in enumerate(NETWORKS):

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 COPIED_FROM_ETC = ("alternatives", "ld.so.cache", "protocols")
-FOLDERS = ("dev", "etc", "mnt", "proc", "run/sshd", "tmp", "usr", "var/lib", "var/log", "var/tmp")
+FOLDERS = ("dev", "etc", "mnt", "proc", "run/sshd", "sys", "tmp", "usr", "var/lib", "var/log", "var/tmp")
 CLOCK_STEP_SECONDS = 100_000
 """How far apart the hosts' monotonic clocks are, as if they had booted at different times."""
 
@@ -47,12 +47,23 @@ wait
 
 ENTER_ROOT = """
 mount --rbind "$0" "$0"
+mount -o remount,bind,exec,suid "$0"
 cd "$0"
 mount -t proc proc proc
+mount -t sysfs -o ro sysfs sys || echo "This machine lets no host have /sys." >&2
 pivot_root . mnt
 umount --lazy /mnt
 exec env -i PATH=/usr/sbin:/usr/bin /init
 """
+
+SHARE_USR = r"""
+mount --rbind /usr "$0/usr"
+findmnt --noheadings --list --output TARGET | while read -r mounted; do
+    case $mounted in /usr | /usr/*) mount -o remount,bind,ro "$0$mounted" || [ ! -e "$0$mounted" ] ;; esac
+done
+mount -o remount,bind,ro "$0/usr"
+"""
+"""Each mount below /usr has to be made read-only by itself."""
 
 
 class BareMachines(SshdHosts):
@@ -123,7 +134,7 @@ class EquippedMachines(BareMachines):
         return {**super().users(), **{user.pw_name: user.pw_uid for user in pwd.getpwall()}}
 
     def furnish(self, root: Path) -> str:  # noqa: ARG002  the script gets it as $0
-        return 'mount --bind -o ro /usr "$0/usr"'
+        return SHARE_USR
 
     def files(self, name: str) -> dict[str, str]:
         return {

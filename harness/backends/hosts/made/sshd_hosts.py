@@ -28,6 +28,7 @@ StrictModes no
 UsePAM no
 PasswordAuthentication no
 KbdInteractiveAuthentication no
+Subsystem sftp internal-sftp
 SetEnv SHLVL=2
 """
 """With that level a bash doesn't read the start-up files of this machine's user."""
@@ -70,7 +71,8 @@ class SshdHosts:
     def _start_hosts(self) -> None:
         self.make_key(self.key)
         lines = ["Host *", "User root", "IdentitiesOnly yes"]
-        lines += [f'IdentityFile "{self.key}"', f'UserKnownHostsFile "{self.known}"']
+        files = {"IdentityFile": self.key, "UserKnownHostsFile": self.known}
+        lines += [f'{option} "{file}"'.replace("%", "%%") for option, file in files.items()]
         for name, address in self.network.addresses.items():
             self.boot(name)
             lines += [f"Host {name}", f"  HostName {address}"]
