@@ -21,6 +21,9 @@ if TYPE_CHECKING:
 WHY = {WW: "ww", WR: "wr", RW: "rw", UPDATE: "update", PROCESS: "process", REALTIME: "real-time"}
 CYCLE_CLASSES = ("G0", "G1c", "G-single", "G-nonadjacent", "G2-item")
 """The classes of cycles, the most severe first."""
+MISSING_A_CAUSE = "a read returned a value although it had seen a write that replaces it"
+DISAGREEING = "clients disagree on the order of writes, which causal forbids also if they are concurrent"
+"""The two rules of `causal`, which is causal convergence (Bouajjani et al. 2017)."""
 
 
 def violation_of_cycle(cycle: Cycle, inference: Inference) -> Violation:
@@ -34,6 +37,8 @@ def violation_of_cycle(cycle: Cycle, inference: Inference) -> Violation:
     edges = [_edge(edge, inference) for edge in joined]
     path = " ".join(f"{edge['from']} -{edge['why']}->" for edge in edges)
     text = f"transactions {path} {edges[0]['from']} depend on each other in a cycle"
+    if cycle.anomaly == "causality" and (seen := sum(edge.kind == SEEN for edge in joined)):
+        text += f", because {DISAGREEING if seen > 1 else MISSING_A_CAUSE}"
     beside = [_edge(edge, inference) for edge in cycle.beside if edge not in cycle.edges]
     members = {end for edge in (*joined, *cycle.beside) for end in edge[:2]}
     violation = _violation(cycle.anomaly, text, members, edges, inference, beside)

@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import json
 import shlex
+from array import array
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import name_of_key
 from splitbrain.histories.errors import Doubt
+from splitbrain.histories.history import FAIL
 from splitbrain.histories.outer_fields import initial_values
 
 from ..errors import UsageError
@@ -44,6 +47,27 @@ def question_before_converting(history: History, options: CheckOptions) -> tuple
             if verdict.valid == "unknown" and is_asked:
                 return verdict.reason, verdict.checks[0].offers
     return None
+
+
+def why_edn_would_differ(history: History, options: CheckOptions) -> str:
+    """Return why a history would get another verdict in Jepsen's format, or "".
+
+    That format has no way to say that a compare-and-set found another value, other than `:fail`.
+    """
+    if not history.unapplied:
+        return ""
+    status = array("q", history.status)
+    for index in history.unapplied:
+        status[index] = FAIL
+    with suppress(UsageError):  # no built-in model fits, so there is no verdict to compare
+        verdict = check_source(history, options)
+        weakened = replace(history, status=status, unapplied=frozenset())
+        if verdict.valid is False and check_source(weakened, options).valid is not False:
+            return (
+                "In EDN, a compare-and-set that found another value is a plain :fail, so the file would hide "
+                f"this violation: {verdict.reason} Convert it to .jsonl instead."
+            )
+    return ""
 
 
 def what_is_left_out(history: History) -> list[str]:

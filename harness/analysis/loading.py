@@ -98,7 +98,7 @@ def interpreted(history: History, options: CheckOptions) -> History:
             each.ignoring(options.ignore) if isinstance(each, OuterFields) else each for each in history.notes
         )
         history = replace(history, notes=tuple(notes))
-    if options.stated(("order", "numbers", "null")):
+    if options.stated(("order", "numbers", "null", "missing")):
         from .interpretations.table import as_stated
 
         history = as_stated(history, options)

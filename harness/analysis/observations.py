@@ -4,8 +4,7 @@ Any order explains writes that were never read, and reads of a store or of keys 
 history is undecided, not valid. If only some other kind of operation never succeeded, the verdict stands with
 a remark.
 
-Two histories in which no read was tried stay valid, with a remark: a single operation, which is how people
-try out a format, and Jepsen's counter test, whose own checker passes it.
+A single operation stays valid, with a remark, since that is how people try out a format.
 """
 
 from __future__ import annotations
@@ -23,7 +22,6 @@ from splitbrain.histories.history import FAIL, INFO, OK
 
 from ..verdict import Aside
 from .interpretations.engine import withdrawn
-from .interpretations.order import is_from_jepsen
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -77,7 +75,7 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
     """Return the result `valid`, made unknown if the history tested nothing, and remarks on its gaps."""
     never = remark_on_failed_kinds(history)
     if not history.versions and not any(_observes(history, index) for index in _with_status(history, OK)):
-        if len(history) == 1 or (not never and _is_jepsens_counter(history, model)):
+        if len(history) == 1:
             return valid, ["No read was tried, so nothing was observed and this verdict says little."]
         untested = "No read succeeded"
         if model.name == "counter" and history.log is not None and any(history.results):
@@ -157,18 +155,6 @@ def _reads_of_the_past(history: History) -> str:
         count += any(action.get("range", {}).get("revision", 0) not in (0, now) for action in actions)
     reads = "1 read" if count == 1 else f"{count:,} reads"
     return Caveat(f"What {reads} found at an older revision was not checked.") if count else ""
-
-
-def _is_jepsens_counter(history: History, model: Model) -> bool:
-    """Return whether a history without reads comes from Jepsen's counter test, and not from its set test.
-
-    Without reads, a set is guessed to be a counter too. But the set test never adds the same element twice.
-    """
-    return (
-        model.name == "counter"
-        and is_from_jepsen(history)
-        and len(set(map(freeze, history.values))) < len(history)
-    )
 
 
 def _with_status(history: History, status: int) -> Iterator[int]:

@@ -31,6 +31,7 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
     "format": FORMATS,
     "order": ("lines", "time", "clocks"),
     "numbers": ("exact", "text"),
+    "missing": ("null", "unknown"),
     "keyed": KEYED,
     "nil_reads": ("exact", "any"),
     "failed_cas": ("ignored", "observed"),
@@ -46,6 +47,7 @@ class CommonKeywords(TypedDict, total=False):
     format: Format | None
     order: Literal["lines", "time", "clocks"] | None
     numbers: Literal["exact", "text"] | None
+    missing: Literal["null", "unknown"] | None
     keyed: Keyed | None
     nil_reads: Literal["exact", "any"] | None
     failed_cas: Literal["ignored", "observed"] | None
@@ -76,7 +78,7 @@ class CheckKeywords(UntimedKeywords, total=False):
 
 KEYWORDS = tuple(CheckKeywords.__annotations__)
 
-READING = ("file_format", "fields", "words", "order", "numbers", "null", "ignore", "reading")
+READING = ("file_format", "fields", "words", "order", "numbers", "null", "missing", "ignore", "reading")
 """The options that a certificate records under `reading`.
 
 It has separate fields for the rest of `REMEMBERED`.
@@ -107,6 +109,7 @@ class CheckOptions:
     order: Literal["lines", "time", "clocks"] | None = None
     numbers: Literal["exact", "text"] | None = None
     null: str | None = None
+    missing: Literal["null", "unknown"] | None = None
     keyed: Keyed = "auto"
     nil_reads: Literal["exact", "any"] = "exact"
     failed_cas: Literal["ignored", "observed"] = "ignored"

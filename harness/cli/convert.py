@@ -30,7 +30,7 @@ def convert(file: Path, out: Path, **options: Any) -> int:
     .edn is Jepsen's format, for Knossos and Elle. .json is for Porcupine. .jsonl is splitbrain's own.
     """
     from ..analysis.asking_by_file import question_with_file
-    from ..analysis.converting import question_before_converting, what_is_left_out
+    from ..analysis.converting import question_before_converting, what_is_left_out, why_edn_would_differ
     from ..report.documents.verdict import Conclusion
     from ..report.text import terminal_width
     from ..report.verdict import headline
@@ -51,16 +51,13 @@ def convert(file: Path, out: Path, **options: Any) -> int:
         verdict = Conclusion(reason=f"{out} was not written. {text}", offers=tuple(offers))
         click.echo("\n".join(headline(verdict, terminal_width())))
         return UNKNOWN
+    if out.suffix == ".edn" and (why := why_edn_would_differ(history, asked)):
+        raise UsageError(f"{out} was not written. {why}")
     with replacing(out) as target:
         target.writelines(f"{line}\n".encode() for line in form(history))
     click.echo(f"Wrote {len(history):,} operations to {out}.")
     for sentence in what_is_left_out(history):
         click.echo(sentence)
-    if out.suffix == ".edn" and history.unapplied:
-        click.echo(
-            "A compare-and-set that found another value becomes a plain :fail in the EDN file, so"
-            " a violation that rests on one is hidden."
-        )
     tested = history.tested
     if tested is not None:
         assumed = "".join(f" --assume {each}" for each in tested.assume)

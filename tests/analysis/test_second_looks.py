@@ -35,14 +35,13 @@ def from_jepsen(lines):
 BEGAN_WITH_0 = in_turn(read(0, 0), write(1, 1), read(0, 1))
 
 
-def test_a_look_that_is_not_decided_withdraws_nothing(monkeypatch):
+def test_a_look_that_is_not_decided_withdraws_the_violation(monkeypatch):
     assert splitbrain.check(BEGAN_WITH_0).valid == "unknown"
     decide = engine.decide
     monkeypatch.setattr(engine, "decide", lambda case: replace(decide(case), valid="unknown"))
     verdict = splitbrain.check(BEGAN_WITH_0)
-    assert verdict.valid is False
-    assert verdict.certificate is not None
-    assert "not decided whether the history is valid if 0 was the initial value" in verdict.remarks[0]
+    assert verdict.valid == "unknown"
+    assert "not decided whether the history is valid if 0 was the initial value" in verdict.reason
 
 
 def test_a_history_that_is_invalid_under_the_other_interpretation_too_says_why():
@@ -169,10 +168,9 @@ def test_a_kind_of_operation_that_never_succeeded_is_named(never, operations):
     assert f"These kinds of operation never succeeded: {never} (1 tried)." in verdict.remarks
 
 
-def test_a_counter_of_jepsen_that_was_never_read_keeps_its_verdict_and_says_so():
+def test_a_counter_of_jepsen_that_was_never_read_is_unknown():
     adds = [(0, "add", 1, 1), (1, "add", 1, 1)]
-    verdict = splitbrain.check(from_jepsen(in_turn(*adds)), "counter")
-    assert (verdict.valid, "nothing was observed" in verdict.remarks[0]) == (True, True)
+    assert splitbrain.check(from_jepsen(in_turn(*adds)), "counter").valid == "unknown"
     assert splitbrain.check(from_jepsen(in_turn(adds[0], (1, "add", 2, 2)))).valid == "unknown", "a set"
     assert splitbrain.check(in_turn(*adds), "counter").valid == "unknown"
     assert splitbrain.check(from_jepsen(in_turn(*adds, read(1, None, "fail"))), "counter").valid == "unknown"
@@ -196,8 +194,8 @@ def test_a_question_that_there_was_no_time_for_is_named(monkeypatch):
 
     monkeypatch.setattr(engine, "decide", out_of_time)
     verdict = splitbrain.check(in_turn(write(1, 83), read(0, "83")))
-    assert verdict.valid is False
-    assert "may be valid if strings of digits are read as numbers (--numbers text)" in verdict.remarks[-1]
+    assert verdict.valid == "unknown"
+    assert "may be valid if strings of digits are read as numbers (--numbers text)" in verdict.reason
 
 
 SILENT_READ = [
@@ -220,10 +218,10 @@ def test_an_answer_that_was_tried_but_not_decided_is_named(monkeypatch):
     monkeypatch.setattr(
         engine, "decide", lambda case: replace(decide(case), valid="unknown", cause="not-decided")
     )
-    assert "(--rename get:value:=info)" in splitbrain.check(SILENT_READ).remarks[-1]
+    assert "(--rename get:value:=info)" in splitbrain.check(SILENT_READ).reason
 
 
-def test_all_that_follows_a_violation_shares_one_limit(monkeypatch):
+def test_a_violation_is_withdrawn_if_the_time_for_other_interpretations_runs_out(monkeypatch):
     now = [0.0]
     decide = engine.decide
 
@@ -232,12 +230,12 @@ def test_all_that_follows_a_violation_shares_one_limit(monkeypatch):
         now[0] += budget.FOLLOW_UP_SECONDS + 1
         return result
 
+    lines = in_turn(read(0, 0), write(1, 1), write(1, 2), read(0, 1))
+    assert splitbrain.check(lines, numbers="text").valid is False
     monkeypatch.setattr(time, "process_time", lambda: now[0])
     monkeypatch.setattr(engine, "decide", slowly)
-    lines = in_turn(read(0, 0), write(1, 1), write(1, 2), read(0, 1))
     verdict = splitbrain.check(lines, numbers="text")
-    assert verdict.valid is False
-    assert "ran out before it was known whether the verdict rests on --numbers text" in verdict.remarks[-1]
+    assert (verdict.valid, "ran out before" in verdict.reason) == ("unknown", True)
 
 
 def test_the_pieces_of_a_long_key_are_not_compared_with_each_read():

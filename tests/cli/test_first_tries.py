@@ -180,12 +180,14 @@ def test_a_drain_is_exported_so_that_no_process_does_two_things_at_once(form, ch
 
 
 @pytest.mark.parametrize(
-    ("applied", "form", "warns"), [(False, "edn", True), (True, "edn", False), (False, "json", False)]
+    ("expected", "form", "is_written"), [(1, "edn", False), (3, "edn", True), (1, "json", True)]
 )
-def test_convert_says_when_its_format_loses_a_comparison(tmp_path, capsys, applied, form, warns):
-    cas = {"process": 0, "f": "cas", "value": [1, 2]}
+def test_convert_refuses_a_format_that_would_hide_a_violation(tmp_path, expected, form, is_written):
+    write = {"process": 0, "f": "write", "value": 1}
+    cas = {"process": 0, "f": "cas", "value": [expected, 2]}
+    lines = [{**call, "type": kind} for call in (write, cas) for kind in ("invoke", "ok")]
+    lines[-1]["applied"] = False
     file = tmp_path / "cas.jsonl"
-    lines = ({**cas, "type": "invoke"}, {**cas, "type": "ok", "applied": applied})
     file.write_text("\n".join(map(json.dumps, lines)))
-    assert main(["convert", str(file), str(tmp_path / f"out.{form}")]) == 0
-    assert ("found another value" in capsys.readouterr().out) == warns
+    out = tmp_path / f"out.{form}"
+    assert (main(["convert", str(file), str(out)]) == 0, out.exists()) == (is_written, is_written)

@@ -65,7 +65,7 @@ def test_a_rewritten_history_gets_the_verdict_of_brute_force(name, seeds, tmp_pa
     ],
 )
 def test_a_table_gets_its_verdict(check, text, valid):
-    verdict = check(text)
+    verdict = check(text, missing="null")
     assert verdict.valid == valid, verdict.reason
 
 

@@ -138,9 +138,10 @@ def _changed(
 def _named(invalid: CheckResult, case: HistoryToDecide, chosen: Sequence[Proposal]) -> Alternative:
     words = listed([each.words for each in chosen])
     flags = " ".join(each.flags for each in chosen)
+    otherwise = "".join(f" ({each.otherwise})" for each in chosen if each.otherwise)
     reason = (
         f"The history is valid if {words}: use {flags}. Only you know whether that is true, so there is no "
-        f"verdict yet. If it is not true, this is a violation: {invalid.reason}"
+        f"verdict yet. If it is not true{otherwise}, this is a violation: {invalid.reason}"
     )
     return Alternative(reason, [case], f"{words} ({flags})")
 
