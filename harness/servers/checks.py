@@ -83,7 +83,9 @@ FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
         "a role or a tuple of roles",
         lambda value: value is None or isinstance(value, str) or _are_texts(value),
     ),
-    **dict.fromkeys(("path", "tolerates", "checked_properties", "promises", "skipped_gates"), _TEXTS),
+    **dict.fromkeys(
+        ("path", "tolerates", "checked_properties", "promises", "skipped_gates", "spares"), _TEXTS
+    ),
     **dict.fromkeys(("startup", "recovery", "stop_grace"), _SECONDS),
     **dict.fromkeys(("packages", "settings", "variations", "defaults"), _TABLE),
     "restart": ('True, False or "on-failure"', lambda value: value in (True, False, "on-failure")),

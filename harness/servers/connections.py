@@ -9,12 +9,12 @@ as failed instead if all of this holds:
 - no foreign thread wrote or connected meanwhile. A thread is foreign unless it is a session's own, or runs
   a session's event loop. Nothing tells for which operation such a thread, as that of a pool, is working;
 - its session had no open socket, and no shared socket was open, on which another thread may have sent the
-  request. A socket is shared if it was opened outside of any session, or has outlived its session.
+  request. A socket is shared if it was opened outside of any session, or has outlived its session;
+- no library in C is seen to have been at work: the thread wrote to no file, and the process has no TCP
+  connection but those that Python code has opened.
 
-splitbrain sees only what Python code writes to sockets. That matters if one operation uses two libraries: one
-in C, which sends a write, and then one in Python, whose connection is refused. The operation would be
-recorded as fail although it had an effect. In such a method, catch the refusal, and raise an error of your
-own after the `except` block.
+Such a library may still have connected, sent and closed unseen. So the failure is marked as inferred, and
+`judging/inferred_failures.py` checks whether a violation rests on it.
 
 After a refused connection, or a `Failed` raised from a `ConnectionError`, the next operation calls `connect`
 again.
@@ -29,6 +29,7 @@ import threading
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import wraps
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 from weakref import WeakSet
 
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
 
 WAYS_OUT = frozenset({"socket.sendto", "socket.sendmsg", "subprocess.Popen", "os.system", "os.posix_spawn"})
 """The audit events, other than connecting, by which a request may leave."""
+ESTABLISHED = "01"
+"""The code of that state in /proc/net/tcp."""
 MAX_CAUSES = 20
 """How far the causes of an error are followed. They may form a loop."""
 
@@ -75,6 +78,7 @@ class Connections:
         self.sockets: set[_Socket] = set()
         self.dialled: list[str] = []
         self.may_have_sent = False
+        self._file_writes = 0
         with _sessions_lock:
             _sessions.add(self)
 
@@ -90,6 +94,8 @@ class Connections:
         self.may_have_sent = False  # first, so that a write of another thread is never overwritten
         if _has_open(self.sockets) or _has_open(_shared):
             self.may_have_sent = True
+        else:
+            self._file_writes = _count_file_writes()
 
     def end_session(self) -> None:
         """Note that the adapter has closed its connection. What is still open belongs to a pool."""
@@ -101,7 +107,35 @@ class Connections:
         """Return whether the operation that raised this error can't have reached a server."""
         if self.may_have_sent or _has_open(_shared):
             return False
-        return self.dialled == [self._address] and is_caused_by(error, ConnectionRefusedError)
+        if self.dialled != [self._address] or not is_caused_by(error, ConnectionRefusedError):
+            return False
+        return _count_file_writes() == self._file_writes and not _has_foreign_connection()
+
+
+def _count_file_writes() -> int:
+    """Return how often this thread has called `write` and its like, or 0 if the kernel doesn't say."""
+    with suppress(OSError):
+        return int(Path("/proc/thread-self/io").read_bytes().partition(b"syscw:")[2].split()[0])
+    return 0
+
+
+def _has_foreign_connection() -> bool:
+    """Return whether this process has a connection to a network that no Python code has opened."""
+    with _sessions_lock:
+        known = {
+            opened for sockets in (_shared, *(one.sockets for one in _sessions)) for opened in tuple(sockets)
+        }
+    connected = set[int]()
+    for table in ("tcp", "tcp6"):
+        with suppress(OSError):
+            rows = map(str.split, Path("/proc/self/net", table).read_text(encoding="ascii").splitlines()[1:])
+            connected.update(int(row[9]) for row in rows if row[3] == ESTABLISHED)
+    connected.difference_update(opened.inode for opened in known)
+    for descriptor in Path("/proc/self/fd").iterdir():
+        with suppress(OSError):  # it was closed meanwhile
+            if descriptor.stat().st_ino in connected and descriptor.is_socket():
+                return True
+    return False
 
 
 _current: ContextVar[Connections | None] = ContextVar("connections", default=None)

@@ -16,7 +16,7 @@ from splitbrain.systems.errors import ABORT, refusal
 
 from ..errors import UsageError
 from ..plugins.source_files import is_ours, source_of
-from ..support.server_records import ADAPTERS_MISTAKE
+from ..support.server_records import ADAPTERS_MISTAKE, INFERRED
 from .adapter import Aborted, Failed
 from .banks import BALANCE, PLAIN_BANK, READS
 from .connections import Connections, claim_thread, is_caused_by
@@ -119,6 +119,8 @@ class Session:
         """Surrounds each attempt to connect, given its timeout, and may refuse it with `Failed`."""
         self.is_direct: bool | None = None
         """Whether a scenario needs its operations to reach this very node. None in any other run."""
+        self.is_unused = False
+        """Whether the connection was made too late for the last operation, which was therefore not sent."""
         self._model = model or adapter.workload
         self._adapter = adapter
         self._call = call
@@ -194,7 +196,8 @@ class Session:
                 return Complete("ok", self._poll())
             self._connections.begin()
             self.db()
-            if time.monotonic() - began > adapter.timeout:
+            self.is_unused = time.monotonic() - began > adapter.timeout
+            if self.is_unused:
                 return Complete("fail", error="connecting took too long")
             name = adapter.method_for(adapter.workload, f)
             outcome = "info"
@@ -237,7 +240,9 @@ class Session:
         return result if isinstance(result, Complete) else Complete("ok", value)
 
     def _after_error(self, error: BaseException, method: str, outcome: str) -> Complete:
+        fields = {}
         if self._connections.sent_nothing(error):
+            fields = {INFERRED: True} if outcome != "fail" else {}
             outcome = "fail"
             # Only an unknown outcome brings a new session, and the library may be left in mid-request.
             self.disconnect()
@@ -249,7 +254,7 @@ class Session:
             if line := _failing_line(type(self._adapter), error):
                 mistake = f"{mistake} The line is `{scrub(line)[:MAX_LINE_CHARACTERS]}`."
             return Complete(outcome, error=mistake, fields={ADAPTERS_MISTAKE: True})
-        return Complete(outcome, error=error_text(error, scrub))
+        return Complete(outcome, error=error_text(error, scrub), fields=fields)
 
 
 def _failing_line(adapter: type[Servers], error: BaseException) -> str:

@@ -52,7 +52,10 @@ class EtcdWithLock(Etcd):
     def watch(self, db: Any, start: int = 0) -> Iterator[tuple[int, str, int | None]]:
         request = {"create_request": {**_base64(key="watch/", range_end="watch0"), "start_revision": start}}
         with db.session.post(db.get_url("watch"), json=request, stream=True) as response:
-            for result in (json.loads(line)["result"] for line in response.iter_lines(1 << 16) if line):
+            for message in (json.loads(line) for line in response.iter_lines(1 << 16) if line):
+                if "error" in message:  # as when the member stops
+                    raise ConnectionError(f"the watch has ended: {message['error']}")
+                result = message["result"]
                 if "compact_revision" in result:
                     raise Compacted(int(result["compact_revision"]))
                 for kv in (event["kv"] for event in result.get("events", ())):

@@ -16,9 +16,12 @@ from collections.abc import Sequence
 from typing import Any, ClassVar, NamedTuple
 
 from pymongo import MongoClient
-from pymongo.errors import ServerSelectionTimeoutError
+from pymongo.errors import NotPrimaryError, ServerSelectionTimeoutError
 
 from splitbrain.servers import Aborted, Failed, ServerNode, Servers, maintenance
+
+NOT_WRITABLE_PRIMARY = 10107
+"""The error code with which a member that is no primary rejects a write before executing it."""
 
 
 class Db(NamedTuple):
@@ -91,7 +94,9 @@ class MongoDB(Servers):
 
     def leads(self, db: Db) -> int | None:
         status = db.own.admin.command("replSetGetStatus")
-        return int(status["term"]) if status["myState"] == 1 else None
+        # A new primary refuses writes until it has applied all that it had fetched.
+        is_writable = status["myState"] == 1 and db.own.admin.command("hello")["isWritablePrimary"]
+        return int(status["term"]) if is_writable else None
 
     def read(self, db: Db, key: str) -> int | None:
         found = db.cells.find_one({"_id": key})
@@ -118,6 +123,13 @@ class MongoDB(Servers):
 
     def _update(self, db: Db, which: dict[str, Any], change: dict[str, Any], *, upsert: bool = False) -> Any:
         try:
-            return db.cells.update_one(which, change, upsert=upsert)
+            # The counter makes a change of writing the present value, so that a majority has to confirm it.
+            return db.cells.update_one(which, {**change, "$inc": {"updates": 1}}, upsert=upsert)
+        except NotPrimaryError as error:
+            # An error of the write concern comes after the write, and a step-down may interrupt one.
+            details = error.details if isinstance(error.details, dict) else {}
+            if details.get("code") == NOT_WRITABLE_PRIMARY and details.get("ok") == 0:
+                raise Failed("not the primary") from error
+            raise
         except ServerSelectionTimeoutError as error:
             raise Failed("no primary") from error
