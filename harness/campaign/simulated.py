@@ -32,6 +32,7 @@ JOURNALED = (
     "functions",
     "excused_outage",
     "cleared_outage",
+    "recurrences",
     "workload",
     "faults",
     "kinds",

@@ -200,12 +200,12 @@ class Totals:
     def doubts_about_night(self) -> Iterator[Doubt]:
         """Yield a reason for UNKNOWN if several tests each had one unexplained outage that did not recur.
 
-        Nothing is yielded if any test had two such outages, since that test reports them itself.
+        Nothing is yielded if any test had two such outages, since that test judges them itself.
         """
         by_test = [search.unexplained_outages for search in self._searches]
-        if all(len(outages) < 2 for outages in by_test):
+        if all(len(outages) < 2 for outages in by_test) and sum(map(len, by_test)) > 1:
             runs = sum(search.runs for search in self._searches)
-            yield from doubts_about_recurring([*chain(*by_test)], f"the night's {runs:,} runs")
+            yield from doubts_about_recurring([*chain(*by_test)], f"the night's {runs:,} runs", runs)
 
     def mark_known_outages(self, marks: Marks) -> None:
         """Record in each test which of its unproved outages a known finding covers."""

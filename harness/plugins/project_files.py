@@ -54,7 +54,10 @@ def _files(top: Path) -> Iterator[tuple[str, str]]:
     algorithm = "sha256" if len(next(iter(digests.values()), "")) == 64 else "sha1"
     untracked = _listed(top, "--others", "--exclude-standard", *(f"--exclude={name}" for name in INSTALLED))
     new = [name for name in untracked if SOURCE.fullmatch(name) and not _is_in_store(top, name)]
-    for name in (*_listed(top, "--modified"), *new):
+    # Git doesn't look at a file that is marked as skip-worktree (S) or assume-unchanged (a small letter).
+    marked = [line[2:] for line in _listed(top, "-v") if line[0] == "S" or line[0].islower()]
+    unwatched = [name for name in marked if (top / name).exists()]
+    for name in (*_listed(top, "--modified"), *new, *unwatched):
         digests[name] = "" if OUTPUT.fullmatch(name) else _as_git_digests(top / name, algorithm)
     yield from ((name, digest) for name, digest in digests.items() if digest and not OUTPUT.fullmatch(name))
 

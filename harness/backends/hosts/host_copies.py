@@ -66,6 +66,19 @@ def unusable_environment(bundle: Bundle, view: ProjectView, missing: Collection[
     return None
 
 
+def stale_copy(bundle: Bundle, view: ProjectView) -> HostFailure | None:
+    """Return a failure if the nodes would see the host's own, other version of files that were uploaded.
+
+    A program may have the project's path built in, and nothing would show that it has run the old code.
+    """
+    for project in map(str, bundle.projects):
+        if old := sorted(map(Path, view.copies.get(project, ()))):
+            why = f"the host has its own copy of {project}, with another version of {shown(old)}"
+            advice = "The nodes could run that in place of yours. Remove the copy, or bring it up to date."
+            return HostFailure("upload", why, advice)
+    return None
+
+
 def remarks_on_uploads(bundle: Bundle, views: Mapping[str, ProjectView]) -> Iterator[str]:
     """Yield warnings for the verdict about files that may differ on the hosts.
 
@@ -80,12 +93,10 @@ def remarks_on_uploads(bundle: Bundle, views: Mapping[str, ProjectView]) -> Iter
     if remark := remark_on_private_files(bundle):
         yield remark
     for project in map(str, bundle.projects):
-        hosts = {host: view.copies[project] for host, view in views.items() if project in view.copies}
-        old = sorted({Path(file) for files in hosts.values() for file in files})
-        if old or (hosts and not COMMON_FOLDER.fullmatch(project)):
-            differing = f", with another version of {shown(old)}" if old else ""
+        hosts = [host for host, view in views.items() if project in view.copies]
+        if hosts and not COMMON_FOLDER.fullmatch(project):
             yield (
-                f"On {', '.join(hosts)}, the nodes could see the host's own copy of {project}{differing}. "
+                f"On {', '.join(hosts)}, the nodes could see the host's own copy of {project}. "
                 "If your program has that path built in, it may have used stale files. Remove the copy to "
                 "be sure."
             )

@@ -171,7 +171,7 @@ def test_without_rights_an_old_library_is_refused_by_run_and_check_alike(equippe
     layout = LAYOUTS["cmake"]
     hosts = equipped_machine.options("guest")
     leave_old_copy(layout, tmp_path, equipped_machine)
-    equipped_machine.shell("h1", f"mv {tmp_path}/build /installed; ldconfig -X /installed")
+    equipped_machine.shell("h1", f"mv {tmp_path}/build /installed; ldconfig -X /installed; rm -r {tmp_path}")
     build(layout, tmp_path, forgets=True)
     refusal = runs.verdict(adapter(layout, tmp_path, ""), *hosts, verb="hosts check")["refusal"]
     assert "LD_LIBRARY_PATH" in refusal
@@ -180,14 +180,13 @@ def test_without_rights_an_old_library_is_refused_by_run_and_check_alike(equippe
     assert runs.verdict(advised, *BRIEFLY, *hosts)["valid"] is False
 
 
-def test_without_rights_an_old_copy_is_refused_or_named(equipped_machine, runs, tmp_path):
+def test_without_rights_an_old_copy_is_refused(equipped_machine, runs, tmp_path):
     layout = LAYOUTS["environment"]
     words = (*BRIEFLY, *equipped_machine.options("guest"))
     leave_old_copy(layout, tmp_path, equipped_machine)
     build(layout, tmp_path, forgets=True)
     assert "version of shelf/__main__.py" in runs.refusal(adapter(layout, tmp_path, layout.settings), *words)
-    verdict = runs.verdict(adapter(layout, tmp_path, layout.advised), *words)
-    assert "version of shelf/__main__.py" in " ".join([verdict["reason"], *verdict.get("remarks", ())])
+    assert "version of shelf/__main__.py" in runs.refusal(adapter(layout, tmp_path, layout.advised), *words)
 
 
 def test_all_lies_in_the_folder_where_others_cannot_read_it_and_no_secret_does(
