@@ -1,8 +1,8 @@
 """The reasons why runs without a violation prove nothing.
 
 They prove nothing if they don't repeat, were cut short, were mostly undecided, or missed a seeded bug. Nor do
-they if a reply was malformed, while an outage is neither proved nor cleared (`suspicions.py`), or while one
-mistake in a property or in splitbrain keeps run after run from being checked.
+they if a reply was malformed, while an outage is neither proved nor cleared (`suspicions.py`), if the check
+of a run ran out of time, or if a mistake in a property kept one from being checked.
 
 A store that refuses every read breaks no property, yet must not pass. One simulated run is too short and too
 rough to show that, so all runs together get the sanity check `operations-completed` of a real one.
@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from ..findings.outages import outage_id
 from ..judging.rules.attempts import missing_beyond_chance
 from ..judging.rules.objections import Doubt
+from ..store.run_journals import MANY_RECURRENCES
 from ..verdict import Cause
 from .suspicions import OUTAGE_CAUSES, has_outage
 from .tally import Undecided, by_reason
@@ -37,6 +38,10 @@ MAX_CALMED_SHARE = 0.1
 
 A few harsh cases overload any system. If there are more, one of the settings is suspect.
 """
+RUNS_FOR_RARE_OUTAGE, RUNS_FOR_EACH_OUTAGE = 1_000, 5_000
+"""So many runs must pass to show that one unexplained outage is rare, and so many for each of several."""
+OF_THE_TEST = frozenset({Cause.HARNESS_ERROR, Cause.INTERRUPTED, Cause.BEYOND_FAULT_MODEL})
+"""The causes of UNKNOWN that are no doubt about the system. One run may have them, but not run after run."""
 FEW_RUNS = 100
 """Fewer runs than this count as a small sample.
 
@@ -77,11 +82,13 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
     beside_violations = (Undecided.of(run) for run in tally.findings if run.causes and not has_outage(run))
     doubtful = [*undecided.values(), *beside_violations]
     recurrences = Counter(cause for why in doubtful for cause in why.suspicious)
-    for cause, times in recurrences.most_common(1):
-        if times > 1:
+    for cause, times in recurrences.most_common():
+        if times > 1 or cause not in OF_THE_TEST:
             example = next(why.reason for why in doubtful if cause in why.suspicious)
-            sentence = f"{times:,} of {counted} were inconclusive for one reason, which may hide a bug"
+            were = "was inconclusive for a" if times == 1 else "were inconclusive for one"
+            sentence = f"{times:,} of {counted} {were} reason, which may hide a bug"
             yield Doubt(Cause.NOT_DECIDED, f"{sentence}: {example}")
+            break
 
 
 def doubts_about_known_runs(known_runs: int, valid: int) -> Iterator[Doubt]:
@@ -97,19 +104,34 @@ def doubts_about_known_runs(known_runs: int, valid: int) -> Iterator[Doubt]:
         )
 
 
-def doubts_about_recurring(outages: Sequence[RunResult], counted: str) -> Iterator[Doubt]:
-    """Yield a reason for UNKNOWN if several runs had an unexplained outage that did not recur in a repeat.
+def doubts_about_recurring(outages: Sequence[RunResult], counted: str, valid_runs: int) -> Iterator[Doubt]:
+    """Yield a reason for UNKNOWN if runs had an unexplained outage that their follow-ups did not have.
+
+    Elections are random, so a correct system is late now and then. That is believed only if there is evidence
+    that it is very rare: from the `valid_runs` beside it, or from many repeats of its case.
 
     `counted` is the total number of runs in words, such as "200 runs", for the message.
     """
-    if len(outages) > 1:
-        first = outages[0]
-        yield Doubt(
-            Cause.DID_NOT_SERVE,
-            f"{len(outages):,} of {counted} had an outage that nothing explains. They passed when they were "
-            f"repeated, so it may be a bug that shows only now and then. With seed {first.seed}: "
-            f"{first.doubt or first.reason}{_as_findings(outages)}",
-        )
+    if not outages:
+        return
+    first = max(outages, key=lambda run: run.recurrences or 0)
+    if valid_runs >= RUNS_FOR_RARE_OUTAGE:
+        is_rare = (first.recurrences or 0) < MANY_RECURRENCES
+    else:
+        is_rare = first.recurrences is not None and first.recurrences <= 1
+    if is_rare and len(outages) <= max(1, valid_runs // RUNS_FOR_EACH_OUTAGE):
+        return
+    again = (
+        "It came again when the case was repeated with other seeds"
+        if first.recurrences
+        else "A repeat passed"
+    )
+    yield Doubt(
+        Cause.DID_NOT_SERVE,
+        f"{len(outages):,} of {counted} had an outage that nothing explains. {again}, so it may be a bug "
+        f"that shows only now and then. If the system may take that long, raise its `recovery`. With seed "
+        f"{first.seed}: {first.doubt or first.reason}{_as_findings(outages)}",
+    )
 
 
 def _outages(tally: Tally, counted: str) -> Iterator[Doubt]:
@@ -122,7 +144,10 @@ def _outages(tally: Tally, counted: str) -> Iterator[Doubt]:
             f"{len(suspicions):,} of {counted} had an outage that was neither proved nor cleared. With seed "
             f"{run.seed}: {run.doubt or run.reason}{_as_findings(tally.markable_outages)}",
         )
-    yield from doubts_about_recurring(tally.unexplained_outages, counted)
+    outages = tally.unexplained_outages
+    # A search lowers the load only if that had swamped the system. The verdict then names that load.
+    if not (len(outages) == 1 and tally.suspicions[outages[0].seed].had_less_load):
+        yield from doubts_about_recurring(outages, counted, tally.valid_runs)
     if known_runs := sum(map(tally.is_known_outage, tally.suspicions.values())):
         yield from doubts_about_known_runs(known_runs, tally.valid_runs)
 
@@ -130,11 +155,11 @@ def _outages(tally: Tally, counted: str) -> Iterator[Doubt]:
 def _as_findings(outages: Sequence[RunResult]) -> str:
     """Return a sentence that tells under which finding IDs `splitbrain findings` lists these outages.
 
-    It has a leading space. The result is "" unless there are several outages, and at least one of their runs
-    is stored, since only a stored run makes a finding.
+    It has a leading space. The result is "" unless one of their runs is stored, since only a stored run makes
+    a finding.
     """
     names = sorted({outage_id(run.system) for run in outages if run.where})
-    if len(outages) < 2 or not names:
+    if not names:
         return ""
     return f" `splitbrain findings` lists such outages as {' and '.join(names)}."
 

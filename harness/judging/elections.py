@@ -5,7 +5,7 @@ those of notes such as `self.note("elected", term=3)`. Only nodes of one role an
 
 Not every such number is a term in this sense. etcd reports that of the last entry which it has applied, so a
 new leader begins with its predecessor's. Two leaders are therefore a violation only if the system claims
-`one_leader_per_term`, and a remark if it says nothing.
+`one_leader_per_term`, and make the run unknown if it says nothing.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from splitbrain.histories.errors import Caveat
 from splitbrain.systems.properties import of_kind
 from splitbrain.systems.system import Leader
 
-from ..verdict import Alarm
+from ..verdict import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -55,10 +55,16 @@ class Term(NamedTuple):
 def check_elections(
     system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
 ) -> list[CheckResult]:
-    """Check that no term had two leaders, if the system claims that and its nodes have named any term."""
-    if not (system.one_leader_per_term and (terms := _terms(system, members, notes))):
+    """Check that no term had two leaders, unless the system allows that, or its nodes named no term."""
+    if system.one_leader_per_term is False or not (terms := _terms(system, members, notes)):
         return []
-    if (contested := _first_with_two_leaders(terms)) is None:
+    contested = _first_with_two_leaders(terms)
+    if not system.one_leader_per_term:
+        # Before 0.9.0, a leader that named no term was recorded with the term 1.
+        if contested is None or all(term.number == 1 for term in terms):
+            return []
+        return [CheckResult(CHECK, "unknown", "notes", f"{contested.sentence} {ADVICE}", cause=Cause.SET_UP)]
+    if contested is None:
         return [CheckResult(CHECK, True, "notes", "No term was seen to have two leaders.")]
     first, second, *_ = contested.claims
     cited = [(first, f"is the leader of term {contested.number}"), (second, "is its leader too")]
@@ -71,28 +77,12 @@ def check_elections(
 
 
 def remarks_on_elections(
-    system: type[System],
-    members: Sequence[Member],
-    notes: Mapping[str, Sequence[NodeNote]],
-    violations: Sequence[Violation],
+    system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
 ) -> list[str]:
-    """Return a remark if a term had two leaders, but the system doesn't say whether it allows that.
-
-    If the system claims `one_leader_per_term` and no leader named its term, the remark says that this was not
-    tested.
-    """
-    if system.one_leader_per_term is False or any(violation.kind == "ES" for violation in violations):
+    """Return a remark if the system claims `one_leader_per_term`, but no leader has named its term."""
+    if not system.one_leader_per_term or _terms(system, members, notes):
         return []
-    terms = _terms(system, members, notes)
-    if system.one_leader_per_term:
-        if terms:
-            return []
-        return [Caveat("Not tested: whether a term had two leaders, because no leader named its term.")]
-    # Before 0.9.0, a leader that named no term was recorded with the term 1.
-    if all(term.number == 1 for term in terms):
-        return []
-    contested = _first_with_two_leaders(terms)
-    return [] if contested is None else [Alarm(f"{contested.sentence} {ADVICE}")]
+    return [Caveat("Not tested: whether a term had two leaders, because no leader named its term.")]
 
 
 def _terms(

@@ -58,7 +58,7 @@ def faults_with_an_outage(judgement: Judgement) -> list[list[str]]:
     during = [list(span.faults) for span in spans_with_a_rise(judgement.facts) if span.faults]
     if any(sanity_check.gate == DURING and not sanity_check.held for sanity_check in judgement.gates):
         for missed in missed_claims(judgement.facts):
-            if missed.during and not missed.is_allowed and list(missed.during) not in during:
+            if missed.during and list(missed.during) not in during:
                 during.append(list(missed.during))
     return during
 

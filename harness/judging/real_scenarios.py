@@ -2,8 +2,8 @@
 
 A scenario tests one thing. It sends a handful of operations, so it can't meet the checks that ask for a load,
 and need not give every property of the protocol something to decide. What shows that the system works is the
-service after its steps (`closing.py`). A step that had no effect gets a remark, just as the test gets a
-warning.
+service after its steps (`closing.py`). A fault that had no effect gets a remark, just as the test gets a
+warning. One whose trigger never fired makes the run unknown.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ ASKING_FOR_A_LOAD = (
     "attempted-during-faults",
     "final-reads-answered",
 )
-OF_IDLE_STEPS = ("faults-took-effect", "triggers-fired")
+OF_IDLE_STEPS = ("faults-took-effect",)
 
 
 def as_real_scenario(judgement: Judgement, resolved: Resolved) -> Judgement:

@@ -21,7 +21,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from itertools import pairwise
 from operator import attrgetter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.liveness import HealthySpan, check_liveness
 from splitbrain.checkers.result import CheckResult
@@ -31,10 +31,11 @@ from .rules.default_claims import stalls_with_default_named
 from .rules.excuses import unasked_leader
 from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.objections import Doubt, unless
+from .rules.service import may_have_come_back
 from .rules.timeline import claimed_reach
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from .checks import RecordedRun
     from .rules.facts import Facts
@@ -58,9 +59,18 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
         # `waits` are of the run's last second, which says nothing about a stall that has ended.
         if result.violations and facts.attempts.all.first_served(result.violations[0].evidence["to"]):
             result = check_liveness(spans, run.history, facts.liveness_timeout, (), lost=lost_requests)
+    if result.violations and _was_not_asked_in_the_end(facts, result.violations[0].evidence):
+        return []  # the other rules report the outage as far as it is known
     if result.violations and isinstance(doubt := unless(unasked_leader(facts), result.violations[0]), Doubt):
         return [CheckResult(result.checker, "unknown", result.method, doubt.sentence, cause=doubt.cause)]
     return [] if result.certificate is None else [stalls_with_default_named(facts, result)]
+
+
+def _was_not_asked_in_the_end(facts: Facts, stall: Mapping[str, Any]) -> bool:
+    waiting = facts.attempts.all.invoked_during(stall["from"], stall["to"])
+    failures = [attempt for attempt in waiting if not attempt.served]
+    deadline = stall["from"] + facts.liveness_timeout
+    return bool(failures) and may_have_come_back(facts, failures[-1], deadline)
 
 
 def _healthy_spans(facts: Facts, reaches: Sequence[Reach]) -> list[HealthySpan]:

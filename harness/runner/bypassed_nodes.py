@@ -12,7 +12,10 @@ and that its liveness timeout is 6 s:
     by 18 s      n2 has served or redirected them, or the judge has the failures that prove its outage
 
 This applies only to the kinds that each node answered itself before the faults. For any other, a node may be
-a standby that leaves its clients to find the leader. Times are nanoseconds.
+a standby that leaves its clients to find the leader.
+
+The last reads and writes of each key are tied to their node in the same way, from their start. Otherwise a
+node that drops the requests for one key would pass. Times are nanoseconds.
 """
 
 from __future__ import annotations
@@ -51,6 +54,10 @@ class BypassedNodes:
     def __init__(self, spec: RunSpec, system: type[System]) -> None:
         has_usual_load = spec.operations is None and not (spec.scenario or spec.plan.trials)
         self._applies = bool(spec.checks_each_node) and has_usual_load and not system.redirects_clients
+        self._may_tie = self._applies and bool(spec.checks_refusals)
+        self._tied: set[str] = set()
+        self._last_own_answer: dict[NodeAndKind, int] = {}
+        """For each node and kind of operation, when the last request began that the node itself answered."""
         self._kinds: set[str] | None = None
         """The kinds of operation that every node answers itself, or None until the faults have begun."""
         self._early_bypasses: list[Attempt] = []
@@ -75,17 +82,18 @@ class BypassedNodes:
         if isinstance(client, SessionClient):
             client.insists_on = self._insisted_on
         else:
-            self._applies = False
+            self._applies = self._may_tie = False
 
     def take_note(self, attempt: Attempt, answered_by: str) -> None:
         """Record that the node `answered_by` has served an operation, which may have been sent to another."""
-        if not (self._applies and attempt.served):
+        if not ((self._applies or self._may_tie) and attempt.served):
             return
         asked = attempt.node, attempt.kind
         if attempt.invoked >= self._insisting_since.get(asked, FOREVER):
             self._cleared.add(asked)
         if answered_by == attempt.node:
             self._last_bypass.pop(asked, None)
+            self._last_own_answer[asked] = attempt.invoked
         else:
             self._last_bypass[asked] = attempt.invoked
             if self._kinds is None:
@@ -105,8 +113,26 @@ class BypassedNodes:
             for (node, kind), noticed in self._noticed.items()
             if facts.now >= max(noticed, facts.horizon) + facts.liveness_timeout_of(node)
         }
+        self._tell_clients()
+
+    def tie_clients(self, facts: Facts, kind: str) -> None:
+        """Keep clients from moving on by themselves, if their node answers this kind of operation itself."""
+        nodes = facts.system.served_by(facts.members)
+        have_all_answered = all((node, kind) in self._last_own_answer for node in nodes)
+        if not (self._may_tie and have_all_answered and must_serve(facts)):
+            return
+        if _do_nodes_answer_themselves(facts, self._early_bypasses, kind):
+            self._tied = {node for node in nodes if self._last_own_answer[node, kind] >= facts.horizon}
+            self._tell_clients()
+
+    def release_clients(self) -> None:
+        """Undo `tie_clients`."""
+        self._tied = set()
+        self._tell_clients()
+
+    def _tell_clients(self) -> None:
         self._insisted_on.clear()
-        self._insisted_on.update(node for node, _ in self._insisting_since)
+        self._insisted_on.update(self._tied, (node for node, _ in self._insisting_since))
 
     def are_awaited(self, facts: Facts) -> bool:
         """Return whether a run should wait, because a node has yet to show that it is back."""
@@ -158,3 +184,14 @@ def _kinds_that_all_answered(facts: Facts, bypasses: Iterable[Attempt]) -> set[s
         return all(answers) and hiccups <= MIN_RISE * sum(answers)
 
     return set(filter(did_all_answer, facts.tracks))
+
+
+def _do_nodes_answer_themselves(facts: Facts, bypasses: Iterable[Attempt], kind: str) -> bool:
+    """Return whether each node served its own clients before the faults, and hardly any went to a peer."""
+    span = facts.before_faults
+    served = [attempt for attempt in facts.attempts.all.within(*span) if attempt.served]
+    by_peers = [attempt for attempt in bypasses if attempt.ended <= span.end]
+    by_node = Counter(attempt.node for attempt in served)
+    if any(by_node[node] < MIN_REFUSALS for node in facts.system.served_by(facts.members)):
+        return False
+    return len(by_peers) <= MIN_RISE * len(served) and all(attempt.kind != kind for attempt in by_peers)

@@ -56,6 +56,7 @@ class FinalOperations:
         final = self._operations
         interpreter = self._run.phases.interpreter
         self._run.record(final=self._run.now())
+        self._run.recorder.begin_final_operations(self._run.now())
         # Such a plan's clients were impatient on purpose, but now they need answers.
         if self._run.spec.plan.safety_only:
             interpreter.timeout = max(interpreter.timeout, self._run.facts().recovery)
@@ -138,6 +139,7 @@ class FinalOperations:
             self._options,
             self._run.facts,
             self._send_final,
+            backs_off=bool(self._run.spec.checks_refusals),
         )
         if keys := rounds.readable_keys():
             self._run.record(read_back=self._run.now(), keys=len(keys))

@@ -26,6 +26,8 @@ from itertools import count, islice
 from math import ceil
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
 from ..generators import Liftable, on_threads
 from ..judging.rules import waiting
 from ..judging.rules.attempts import READ_ONLY_TXN, READS, Attempt
@@ -42,6 +44,12 @@ if TYPE_CHECKING:
     from ..workloads.base import Workload
     from .fact_recorder import FactRecorder
     from .loop import Phases
+
+
+MAX_PACED_ROUND = 5 * SECOND
+"""Under a limiter, only as many keys are changed as it admits in this time, and those that have failed."""
+PACE_MARGIN = 1.25
+"""Clients leave this many times a limiter's mean interval between their operations."""
 
 
 @dataclass
@@ -61,6 +69,7 @@ class KeyRounds:
 
     If idle time may be skipped, its second argument is a function that returns when their wait began.
     """
+    backs_off: bool = False
 
     def readable_keys(self) -> list[Any]:
         """Return the keys that the run has used, and that its workload can read back at the end.
@@ -75,6 +84,7 @@ class KeyRounds:
         must_be_readable = {
             repr(attempt.key) for attempt in attempts if attempt.kind not in READS or attempt.status == "ok"
         }
+        must_be_readable |= self._recorder.refused_keys
         keys = (key for name, key in self._recorder.keys.items() if name in must_be_readable)
         return [key for key in keys if self._workload.read_back(key, self._options)]
 
@@ -141,7 +151,10 @@ class KeyRounds:
             # A key that works tells a broken key from a node that takes no write.
             return [*failed, *working[-1:]] if failed else [], []
         created = unused_keys(keys, len(facts.system.served_by(facts.members)))
-        return keys_to_change(keys, facts.attempts.all, MAX_KEYS_CHANGED), created
+        most = MAX_KEYS_CHANGED
+        if facts.control and (limiter := facts.control.limiter):
+            most = min(most, 1 + MAX_PACED_ROUND // (1 + limiter.interval * len(facts.members)))
+        return keys_to_change(keys, facts.attempts.all, most), created
 
     def _is_answered(self, operation: Callable[[], Any]) -> bool:
         """Try an operation through one node after another, until one answers it."""
@@ -174,7 +187,10 @@ class KeyRounds:
             is_divided=divides_keys(facts, kind) and not _has_only_failed(facts, kind),
             # The comparison of a cas is meant to fail, and the key of a delete may be gone.
             needs_ok=kind not in ("cas", "delete"),
+            backs_off=self.backs_off,
+            pace=_pace(facts, kind, interpreter.concurrency),
         )
+        self._recorder.bypassed.tie_clients(facts, kind)
         nodes = len(facts.system.served_by(facts.members))
         # With fewer clients than nodes this takes several passes, and the clients move on to the next nodes
         # in between. For 5 nodes and 2 clients, `first` is 0, 2 and 4.
@@ -191,6 +207,15 @@ class KeyRounds:
                 # other from being served, so each node is asked once more by a single client.
                 clients = min(nodes, interpreter.concurrency)
                 self._final(visit_keys(left, visits, concurrency=clients, nodes=nodes), None)
+        self._recorder.bypassed.release_clients()
+
+
+def _pace(facts: Facts, kind: str, clients: int) -> int:
+    """Return the nanoseconds between each client's operations under which a limiter admits them all."""
+    limiter = facts.control.limiter if facts.control else None
+    if limiter is None or kind in limiter.free_kinds:
+        return 0
+    return round(PACE_MARGIN * limiter.interval * clients)
 
 
 def _has_only_failed(facts: Facts, kind: str) -> bool:

@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     """Yields each operation with the time before which it must not begin, and is sent its completion."""
 
 RETRY = SECOND // 4
+ROUNDS_AT_A_LIMITER = 30
+"""How often a key is retried at least if nodes refuse by design. Half of the tries may fail by chance."""
 MAX_FAILING_KEYS = 5
 """Once this many keys have failed, a client retries them before it goes on to other keys.
 
@@ -46,6 +48,10 @@ class Round:
     """Whether it is enough that any one node serves a key."""
     needs_ok: bool
     """Whether an operation that the system has aborted is repeated."""
+    backs_off: bool = False
+    """Whether a client pauses for longer and longer before it retries a key that was refused."""
+    pace: int = 0
+    """The nanoseconds between a client's operations that keep all clients below the limit of a limiter."""
     served: set[str] = field(default_factory=set)
     last_progress: int = 0
     """When an operation last succeeded on any key but the control, which only tests that a node is up."""
@@ -69,6 +75,7 @@ class Visitor:
         self._round = visits
         self._control = visits.control
         self._now = 0
+        self._was_refused = False
 
     def visit(self, keys: Sequence[Any]) -> Script[None]:
         """Perform the operation on each of `keys`, from the last to the first, and retry the keys that fail.
@@ -94,8 +101,9 @@ class Visitor:
         self._round.given_up |= {repr(key): key for key in (*untried, *failing)}
 
     def _try(self, key: Any, pause: int = 0) -> Script[bool]:
-        done = yield self._round.operation(key), self._now + pause
+        done = yield self._round.operation(key), self._now + max(pause, self._round.pace)
         self._now = done.time
+        self._was_refused = done.type == "fail"
         if done.type != "ok" and (self._round.needs_ok or not was_served(done.type, done.error)):
             return False
         self._round.served.add(repr(key))
@@ -107,19 +115,29 @@ class Visitor:
     def _insist(self, failing: list[Any]) -> Script[list[Any]]:
         """Retry the `failing` keys for up to the liveness timeout, and return those that still fail."""
         began = self._now
+        least_rounds = ROUNDS_AT_A_LIMITER if self._round.pace else MIN_REFUSALS
+        backs_off = self._round.backs_off and self._was_refused
         rounds: list[int] = []  # when each ended, from the first in which the node served the control
         while failing := [key for key in failing if not self._round.is_settled(key)]:
             is_serving = yield from self._try(self._control, RETRY)
             if rounds:
-                has_time = len(rounds) < MIN_REFUSALS or rounds[-2] - rounds[0] < self._round.patience
+                has_time = len(rounds) < least_rounds or rounds[-2] - rounds[0] < self._round.patience
             else:
                 # Where keys are divided, the control may be another node's, and that node may be behind.
-                has_time = is_serving or (self._round.is_divided and self._now - began < self._round.patience)
+                # A limiter may refuse it by chance.
+                may_refuse = self._round.is_divided or self._round.pace > 0
+                has_time = is_serving or (may_refuse and self._now - began < self._round.patience)
             if not has_time and (is_serving or not self._round.must_serve_kind()):
                 break
+            # Without a pause of its own, a key would get only what a rate limiter has left after the control.
+            pause = (
+                min(RETRY * (len(rounds) + 1), self._round.patience // 4) if backs_off and is_serving else 0
+            )
             for key in list(failing):
-                if (yield from self._try(key)):
+                if (yield from self._try(key, pause)):
                     failing.remove(key)
+                else:
+                    pause = 0
             if is_serving or rounds:
                 rounds.append(self._now)
         return failing

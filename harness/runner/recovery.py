@@ -59,6 +59,8 @@ class Recovery:
         # A final read may ask a replica for all that was written, and nobody sees when that has caught up.
         may_hurry = plan.paced and not (has_final_read and len(self._run.spec.members) > 1)
         pause_ends = began if may_hurry else began + round(plan.recovery * SECOND)
+        if (control := self._run.facts().control) and control.limiter:
+            pause_ends = max(pause_ends, began + control.limiter.time_to_tell + self._run.facts().recovery)
         self._waits.until("recovery", at_most=pause_ends)
         self._await_first_success(began)
         stay_up = stay_up_time(self._run.facts())

@@ -2,7 +2,7 @@
 
 A fault may also have a probe, a command whose output the fault should change. The probe is first run
 repeatedly for three seconds without a fault. If its output changes in that time, as that of a clock or a
-counter does, the probe is not used. A probe that changes more slowly may be taken for evidence by chance,
+counter does, the probe is not used. A probe that changes more slowly is noticed between faults (`rules.py`),
 most easily in a short run.
 
 The probe's output must change within 1 s after the command that begins the fault has returned. Commands also

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from itertools import takewhile
+from itertools import chain, groupby, pairwise, takewhile
 from operator import attrgetter
 from statistics import median
 from typing import TYPE_CHECKING, Any
@@ -93,7 +93,7 @@ def why_no_command_counts(fault: FaultRecord) -> str:
         return ""
     if begun["code"] != 0:
         return f"its command ended with {begun['status']}: {begun['output'][-OUTPUT_SHOWN:]}".rstrip(": ")
-    if begun.get("unsteady"):
+    if begun.get("unsteady") or begun.get("changed"):
         return "clients noticed nothing, and its probe's answer changes without a fault"
     if "answer" in begun:
         return f"clients noticed nothing, and its probe's answer stayed `{begun['answer'][-OUTPUT_SHOWN:]}`"
@@ -187,12 +187,24 @@ def _took_effect(facts: Facts, fault: FaultRecord) -> bool:
     begun = _outcome(fault, "begin")
     if begun.get("code") != 0:
         return False  # it may have stopped half way
-    if begun.get("changed"):
+    if begun.get("changed") and not _does_probe_drift(facts, fault.fault):
         return True
     if facts.has_load_command:
         return _load_failed(facts, fault)
     signs = (_began_to_fail, _began_to_work, _hung)
     return any(sign(facts, fault, track) for track in _tracks(facts) for sign in signs)
+
+
+def _does_probe_drift(facts: Facts, name: str) -> bool:
+    """Return whether the probe of a kind of fault keeps giving new answers by itself, as an uptime does.
+
+    It has then moved on between two occurrences, and no answer has ever come back.
+    """
+    begun = [_outcome(fault, "begin") for fault in facts.faults if fault.fault == name]
+    asked = [(outcome["before"], outcome["answer"]) for outcome in begun if "before" in outcome]
+    has_moved_on = any(answer != before for (_, answer), (before, _) in pairwise(asked))
+    in_turn = [answer for answer, _ in groupby(chain(*asked))]
+    return has_moved_on and len(set(in_turn)) == len(in_turn)
 
 
 def _tracks(facts: Facts) -> list[Track]:

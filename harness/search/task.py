@@ -27,7 +27,7 @@ from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
 from ..simulation.edits import without_faults
-from ..simulation.follow_up import JudgedRun, nth_follow_up, settle, with_faults_of
+from ..simulation.follow_up import JudgedRun, nth_follow_up, recurrences, settle, with_faults_of
 from ..simulation.run_result import result_of
 from ..simulation.simulate import SimulatedOutcome, simulate
 from ..store.run_journals import RunResult
@@ -185,7 +185,7 @@ def case_of(space: Space, run: RunResult) -> RunSpec:
         case = extra_cases(space, run.seed)[run.extra_case]
     if run.without:
         case = without_faults(case, run.without)
-    return nth_follow_up(case, space.resolve(case), run.follow_ups)
+    return nth_follow_up(case, space.resolve(case), run.follow_ups, knows_control=run.knows_control)
 
 
 @collection_rare()
@@ -235,7 +235,7 @@ def summarise(
     if run.verdict == "invalid":
         run = replace(run, findings=findings_in(decisive), bugs=case.bugs).with_doubts(assessment.doubts)
     elif run.verdict == "valid" and assessment.cleared and not assessment.is_explained:
-        run = replace(run, cleared_outage=assessment.cleared)
+        run = replace(run, cleared_outage=assessment.cleared, recurrences=recurrences(resolved, case))
     elif run.verdict == "valid" and assessment.cleared:
         # It counts as lasting the whole run, so that a pass names it before one that a fault explains.
         sentence = f"{assessment.cleared} A longer run with the same faults passed."
@@ -256,6 +256,7 @@ def summarise(
         states=tuple(sorted(crc32(repr(state).encode()) for state in states)),
         faults=tuple(sorted(decisive_case.faults)),
         follow_ups=decisive.number,
+        knows_control=bool(decisive_case.control),
     )
     return run, outcome
 

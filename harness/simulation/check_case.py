@@ -14,10 +14,12 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import CheckResult, Valid, Violation, worst
 
 from ..findings.fingerprint import NOTHING, Fingerprint, fingerprint
+from ..judging.controls import needs_control
 from ..judging.judge_run import judge_run
 from ..judging.outage_context import has_outage, is_about_service
 from ..store.run_journals import OUTAGE_KINDS
 from ..verdict import SANITY_CHECK_CAUSES, Cause, SanityCheck, conclude, ordered_violations
+from .control_run import case_to_repeat, simulate_control
 from .longer_timeouts import CHECK_TIMEOUT, repeat_with_longer_timeouts
 
 if TYPE_CHECKING:
@@ -51,6 +53,8 @@ class Assessment:
     """Whether the `cleared` outage came from the case itself, such as from its short timeouts."""
     failing_repeat: RunSpec | None = None
     """The case of the repeat with longer timeouts, if that had a wrong answer or a crash."""
+    knowing_case: RunSpec | None = None
+    """The case together with what its control run has shown, if it needed one."""
 
     @property
     def valid(self) -> Valid:
@@ -112,16 +116,19 @@ class Assessment:
         return fingerprint(system, violations) if violations else NOTHING
 
 
-def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
+def assess(resolved: Resolved, outcome: SimulatedOutcome, timeout: float = CHECK_TIMEOUT) -> Assessment:
     """Check a simulated run, and return its violations and the reasons why it may be inconclusive.
 
-    A run with an outage may be repeated with longer client timeouts. If the repeat shows that the system was
-    only slow, the outage does not count as a violation.
+    A run with an outage may be repeated without its faults, and with longer client timeouts. If that shows
+    that the system refuses by design, or was only slow, the outage does not count as a violation.
     """
     run = outcome.as_finished(resolved)
-    judgement = judge_run(run, timeout=CHECK_TIMEOUT)
-    if repeat := repeat_with_longer_timeouts(outcome, resolved, judgement.checks):
-        judgement = judge_run(replace(run, second_run=repeat.second_run), timeout=CHECK_TIMEOUT)
+    judgement = judge_run(run, timeout=timeout)
+    if not outcome.cut_short and needs_control(outcome.case, judgement):
+        run = replace(run, second_run=simulate_control(outcome, resolved))
+        judgement = judge_run(run, timeout=timeout)
+    if repeat := repeat_with_longer_timeouts(outcome, resolved, judgement.checks, run.second_run):
+        judgement = judge_run(replace(run, second_run=repeat.second_run), timeout=timeout)
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
     # `SANITY_CHECK_CAUSES` lists the sanity checks that fail for other reasons than an outage.
     failed_sanity_checks = [
@@ -135,4 +142,5 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
         judgement,
         () if is_script else failed_sanity_checks,
         failing_repeat=repeat.failing_case if repeat else None,
+        knowing_case=case_to_repeat(outcome, run.second_run),
     )

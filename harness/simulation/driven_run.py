@@ -36,7 +36,7 @@ from ..runner.script import script
 from ..spec.run_spec import ScriptedOperation
 from .programs import refusals_as_usage_errors, simulated_classes
 from .simulate import Session, cluster_of, simulate
-from .snapshots import NodeView, Snapshot
+from .snapshots import NodeView, Snapshot, unchanged
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -128,6 +128,8 @@ class DrivenRun:
         self._duration: float | None = None
         self._own_lines: list[Mapping[str, Any]] | None = None
         self._snapshot: Snapshot | None = None
+        self.taken: dict[int, Any] = {}
+        """The nodes that the test has looked into, by their `id`."""
         """The cluster as the test's steps left it. It is set when splitbrain begins its own final reads."""
         with_known_nodes = replace(case, known_nodes=self._known_nodes)
         prepare_nodes(classes.values())
@@ -312,7 +314,9 @@ class DrivenRun:
         self._snapshot = Snapshot(
             self.now(), self.up(), dict(self.leading()), nodes, len(self.entries()), len(self.sent())
         )
-        with refusals_as_usage_errors(), watching_steps():
+        hosts = self.world.processes.hosts
+        not_copied = [view.node for name, view in nodes.items() if view.node is hosts[name].node]
+        with refusals_as_usage_errors(), watching_steps(), unchanged([*self.taken.values(), *not_copied]):
             self._session.close_scenario()
         return self._outcome(self.case())
 

@@ -23,6 +23,7 @@ has another outage, or the last has any doubt, the run can't pass (`judging/seco
 
 from __future__ import annotations
 
+import dataclasses
 from enum import Enum, auto
 from functools import cache
 from itertools import chain
@@ -41,7 +42,6 @@ from ..judging.rules.keys import judge_keys
 from ..judging.rules.objections import Doubt
 from ..judging.rules.service import judge_service
 from ..judging.rules.thresholds import simulated_liveness_timeout
-from ..judging.second_runs import SecondRun
 from ..runner.loop import PROGRESS_INTERVAL
 from ..spec.run_spec import LaterTimeout
 from ..verdict import conclude
@@ -56,6 +56,7 @@ if TYPE_CHECKING:
     from ..judging.rules.attempts import Attempt
     from ..judging.rules.facts import Facts
     from ..judging.rules.judgement import Judgement
+    from ..judging.second_runs import SecondRun
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
     from .simulate import SimulatedOutcome
@@ -86,23 +87,24 @@ class Repeat(NamedTuple):
 
 
 def repeat_with_longer_timeouts(
-    outcome: SimulatedOutcome, resolved: Resolved, checks: Sequence[CheckResult]
+    outcome: SimulatedOutcome, resolved: Resolved, checks: Sequence[CheckResult], so_far: SecondRun
 ) -> Repeat | None:
     """Repeat a run with longer timeouts to see whether its outages were only slowness.
 
-    Return None if there is nothing to repeat, or if the outages remain violations.
+    `so_far` has what a control run has shown. Return None if there is nothing to repeat, or if the outages
+    remain violations.
     """
     failed = [check for check in checks if check.checker in CHECKS_OF_OUTAGES and check.violations]
     liveness_timeout = simulated_liveness_timeout(resolved.system.recovery)
     # A longer timeout can't help clients that already waited that long.
     if not (failed and outcome.is_repeatable) or outcome.case.operation_timeout * SECOND >= liveness_timeout:
         return None
-    facts = facts_of(outcome.as_finished(resolved))
+    facts = facts_of(dataclasses.replace(outcome.as_finished(resolved), second_run=so_far))
 
     @cache
     def repeat_since(since: int) -> FinishedRun:
         case = with_longer_timeouts(outcome.case, timeout=liveness_timeout, since=since)
-        return simulate(case, resolved).as_finished(resolved)
+        return dataclasses.replace(simulate(case, resolved).as_finished(resolved), second_run=so_far)
 
     def before_first_timeout(stall: Violation) -> int:
         timeout = round(outcome.case.operation_timeout * SECOND)
@@ -127,7 +129,7 @@ def repeat_with_longer_timeouts(
     since = min(map(before_first_timeout, stalls))
     if (trouble := first_trouble(facts)) is not None:
         since = min(since, max(0, trouble - PROGRESS_INTERVAL))
-    second_run = SecondRun(only_slow=only_slow, not_asked=not_asked)
+    second_run = replace(so_far, only_slow=only_slow, not_asked=not_asked)
     return _judge_repeats([*earlier_repeats], repeat_since(since), second_run)
 
 

@@ -6,11 +6,15 @@ as milestones: "operation 3 ended", "kill-1 began" or "kill-1 ended". Operations
 
 from __future__ import annotations
 
-from typing import Any, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from ..support.typed_json import Count, Seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
 
 
 class _Step(
@@ -71,3 +75,19 @@ class LastStep(_Step, frozen=True, kw_only=True, tag="finish"):
 
 
 Step: TypeAlias = InvokeStep | BeginStep | EndStep | LeaderStep | LastStep
+
+
+def without_faults(steps: Iterable[Step], ids: Collection[str]) -> tuple[Step, ...]:
+    """Return a scenario's steps without the faults that have these `ids`, and without the waits for them."""
+    kept: list[Step] = []
+    awaited: tuple[str, ...] = ()
+    for step in steps:
+        awaited += tuple(event for event in step.after if event.rpartition(" ")[0] not in ids)
+        if isinstance(step, BeginStep) and step.id in ids:
+            continue
+        if isinstance(step, EndStep):
+            kept.append(replace(step, after=awaited, ids=tuple(name for name in step.ids if name not in ids)))
+        else:
+            kept.append(replace(step, after=awaited))
+        awaited = ()
+    return tuple(kept)

@@ -13,3 +13,5 @@ WRITES_HELD_BACK = f"{NOT_SENT}the server still works on an earlier write that h
 """The errors of operations that we refuse on a running system, so as to hold no more connections."""
 ABANDONED = "abandoned at the end of the run"
 """The error of an operation that was still open when its run ended."""
+INFERRED = "inferred"
+"""A field of a failure's line: splitbrain concluded that nothing was sent, and the adapter didn't say so."""

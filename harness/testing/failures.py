@@ -85,5 +85,6 @@ class Inconclusive(SimulationFailure):
 class IdleStep(Inconclusive, UserWarning):
     """A warning that a step of a `Cluster` did nothing, so that the test shows less than it says.
 
-    To fail such tests, run pytest with `-W error::splitbrain.testing.IdleStep`.
+    It is raised as an error if a fault never began. To fail the other tests too, run
+    pytest with `-W error::splitbrain.testing.IdleStep`.
     """

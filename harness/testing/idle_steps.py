@@ -65,6 +65,17 @@ class Steps:
         return list(found.items())
 
 
+def why_fault_never_came(fault: Occurrence) -> str:
+    """Return why a fault that waited for a trigger did not begin, or "" if it did or had no trigger."""
+    name = fault.entry.fault
+    trigger = fault.entry.when
+    if trigger is None or not (fault.began is None or fault.injection is None):
+        return ""
+    if fault.triggered is not None:
+        return f"The fault {name} did not begin at its trigger. {fault.error or ''}".rstrip()
+    return f"The trigger {trigger.effect!r} of the fault {name} never fired."
+
+
 def why_fault_was_idle(
     fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord], *, is_real: bool
 ) -> str:
@@ -72,11 +83,7 @@ def why_fault_was_idle(
     name = fault.entry.fault
     trigger = fault.entry.when
     if fault.began is None or fault.injection is None:
-        if trigger is None:
-            return ""  # the step itself has failed
-        if fault.triggered is not None:
-            return f"The fault {name} did not begin at its trigger. {fault.error or ''}".rstrip()
-        return f"The trigger {trigger.effect!r} of the fault {name} never fired."
+        return ""
     if fault.fault.stops_nodes:
         only_stops = all(isinstance(action, Kill | Pause | PowerCut) for action in fault.injection.begin)
         missed = [node for node in fault.nodes if node in down] if only_stops and trigger is None else []

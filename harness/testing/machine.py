@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import sys
 import warnings
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from hypothesis import strategies as st
@@ -102,7 +103,7 @@ class ClusterMachine(RuleBasedStateMachine):
         """Judge the run. Hypothesis also calls this while an exception from a step is propagating."""
         __tracebackhide__ = True
         if sys.exception() is self._earlier_error:
-            with warnings.catch_warnings():
+            with warnings.catch_warnings(), suppress(IdleStep):
                 warnings.simplefilter("ignore", IdleStep)  # many steps that are drawn do nothing
                 self.cluster.check()
         else:

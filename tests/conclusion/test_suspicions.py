@@ -18,12 +18,29 @@ def repeated(seed, rate=60, **outage):
 
 
 @pytest.mark.parametrize(
-    ("second", "valid"),
+    ("outage", "valid"),
     [({}, "unknown"), ({"was_overloaded": True}, True), ({"causes": ("did-not-serve", "interrupted")}, True)],
 )
-def test_an_outage_that_nothing_explains_is_named_and_a_second_one_is_no_pass(second, valid):
-    summary = conclude_runs(Tally.of([*repeated(1), *repeated(2, **second)]))
-    assert (summary.valid, "had an outage that nothing explains" in summary.reason) == (valid, True)
+def test_an_outage_that_nothing_explains_is_no_pass_although_its_follow_up_is(outage, valid):
+    summary = conclude_runs(Tally.of(repeated(1, **outage)))
+    assert (summary.valid, "had an outage that nothing explains" in summary.reason) == (valid, not outage)
+
+
+@pytest.mark.parametrize(
+    ("cause", "answers", "valid"),
+    [
+        ("set-up", 9, "unknown"),
+        ("not-decided", 9, "unknown"),
+        ("not-decided", 0, True),
+        ("harness-error", 9, True),
+    ],
+)
+def test_one_run_that_could_not_be_checked_is_no_pass(cause, answers, valid):
+    passing = RunResult(system="db", started="", verdict="valid", outcomes={"ok": 9, "fail": 0, "info": 0})
+    undecided = RunResult(
+        system="db", started="", verdict="unknown", causes=(cause,), outcomes={"ok": answers}
+    )
+    assert conclude_runs(Tally.of([undecided, *[passing] * 9])).valid == valid
 
 
 def test_a_pass_under_less_load_says_that_the_heavy_load_failed():
@@ -51,7 +68,7 @@ def test_an_outage_stays_open_beside_a_violation_that_does_not_explain_it(kind, 
 
 
 def test_a_follow_up_that_has_only_the_violation_clears_the_outage():
-    assert not conclude_runs(Tally.of([failed(1), failed(1, has_outage=False, is_follow_up=True)])).doubts
+    assert not Tally.of([failed(1), failed(1, has_outage=False, is_follow_up=True)]).open_suspicions
 
 
 def test_a_property_that_raises_is_a_doubt_also_in_runs_that_failed():

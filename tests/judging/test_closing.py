@@ -6,7 +6,7 @@ from splitbrain.systems import Node
 from splitbrain.systems.contract import Client, Complete, Invoke, Received, Send
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Role
-from splitbrain.testing import Cluster, IdleStep, Inconclusive
+from splitbrain.testing import Cluster, Inconclusive
 
 pytestmark = [pytest.mark.filterwarnings("error::splitbrain.testing.IdleStep"), pytest.mark.costly]
 
@@ -38,8 +38,12 @@ class Four(System):
     settings = {"refusing": "none"}
 
 
-def restart_the_last(refusing):
-    cluster = Cluster(Four, settings={"refusing": refusing}).start()
+class WithSpares(Four):
+    spares = ("n3", "n4")
+
+
+def restart_the_last(refusing, system=Four):
+    cluster = Cluster(system, settings={"refusing": refusing}).start()
     cluster.call("read", "x", at="n1")
     cluster.restart("n4")
     return cluster
@@ -49,12 +53,8 @@ def test_nodes_stand_by_if_one_serves():
     restart_the_last("n2 n3 n4").check()
 
 
-@pytest.mark.parametrize("refusing", ["n3 n4", "n3"])
-def test_beside_several_that_serve_they_stand_by_with_a_warning_if_no_fault_explains_it(refusing):
-    with pytest.warns(IdleStep, match="taken for standbys: n3"):
+@pytest.mark.parametrize("refusing", ["n3 n4", "n3", "n4"])
+def test_beside_several_that_serve_they_have_to_be_declared_as_spares(refusing):
+    with pytest.raises(Inconclusive, match=f"{refusing.replace(' ', ' and ')} served no request"):
         restart_the_last(refusing).check()
-
-
-def test_a_restarted_node_that_refuses_while_all_others_serve_fails():
-    with pytest.raises(Inconclusive, match="n4 did not recover"):
-        restart_the_last("n4").check()
+    restart_the_last(refusing, WithSpares).check()

@@ -1,4 +1,4 @@
-"""Two leaders in one term: a violation if the system claims one, a remark if it doesn't say."""
+"""Two leaders in one term: a violation if the system claims one, and UNKNOWN if it doesn't say."""
 
 import pytest
 
@@ -38,7 +38,8 @@ def judged(system, kind="leads", **terms):
     }
     checks = check_elections(system, MEMBERS, notes)
     violations = [violation for check in checks for violation in check.violations]
-    remarks = remarks_on_elections(system, MEMBERS, notes, violations)
+    doubts = [check.reason for check in checks if check.valid == "unknown"]
+    remarks = [*doubts, *remarks_on_elections(system, MEMBERS, notes)]
     return [violation.summary for violation in violations], [remark.partition(". ")[0] for remark in remarks]
 
 
@@ -47,7 +48,7 @@ def test_two_leaders_of_a_term_are_a_violation_even_one_after_the_other():
 
 
 @pytest.mark.parametrize("system", [Unsaid, WithOtherTerms])
-def test_without_a_claim_they_are_a_remark(system):
+def test_without_a_claim_they_make_the_run_unknown(system):
     assert judged(system, n1=[7], n2=[7]) == ([], ["n1 and n2 were both leader in term 7"])
 
 

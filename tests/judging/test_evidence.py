@@ -77,15 +77,28 @@ def test_a_crash_point_may_strike_the_start_with_which_a_kill_ends():
     assert ([fault.error for fault in outcome.records], assessment.doubts) == ([None], {})
 
 
-@pytest.mark.parametrize(("cleared", "valid"), [(1, True), (2, "unknown")])
-def test_a_simulated_search_passes_with_one_cleared_outage_and_not_with_two(cleared, valid):
-    runs = [
-        RunResult(
-            system="s", started="", seed=seed, verdict="valid", cleared_outage="No read." * (seed < cleared)
-        )
-        for seed in range(5)
+@pytest.mark.parametrize(
+    ("recurrences", "runs", "valid"),
+    [
+        ([0], 100, True),
+        ([1], 100, True),
+        ([2], 100, "unknown"),
+        ([None], 100, "unknown"),
+        ([0, 0], 100, "unknown"),
+        ([3], 1_000, True),
+        ([None], 1_000, True),
+        ([4], 1_000, "unknown"),
+        ([0, 3], 9_000, "unknown"),
+        ([0, 3], 10_000, True),
+    ],
+)
+def test_a_search_passes_with_a_cleared_outage_only_if_that_is_shown_to_be_rare(recurrences, runs, valid):
+    passing = RunResult(system="s", started="", verdict="valid")
+    late = [
+        replace(passing, seed=seed, cleared_outage="No read.", recurrences=count)
+        for seed, count in enumerate(recurrences)
     ]
-    summary = conclude_runs(Tally.of(runs))
+    summary = conclude_runs(Tally.of([*late, *[passing] * (runs - len(late))]))
     assert summary.valid == valid
     assert "an outage that nothing explains" in summary.reason
 

@@ -170,11 +170,11 @@ def test_a_node_of_our_runtime_is_excused_only_for_the_failed_call_itself():
     )
 
 
-def test_status_0_is_the_end_of_a_job_only_where_nothing_says_otherwise():
+def test_status_0_is_the_end_of_a_job_only_where_the_project_says_so():
     early, late = (incarnation(-1, at, "exit status 0", finished=True) for at in (5, 5.5))
     assert ruled(node("w1", late, up_when="finished")) == ""
-    assert "was taken for a one-off job" in ruled(worker(early))
-    assert "one-off job" in ruled(node("w1", incarnation(-1, 0, up=False, finished=True), up_when="healthy"))
+    assert ruled(worker(early)) == "set-up"
+    assert ruled(node("w1", incarnation(-1, 0, up=False, finished=True), up_when="healthy")) == "set-up"
     assert ruled(worker(late)) == "did-not-serve"
     assert ruled(worker(early), jobs={"w1": [1]}) == ruled(node("w1", late, up_when="healthy")) == "CRASH"
 

@@ -121,12 +121,12 @@ def test_damage_excuses_a_key_until_that_key_was_read_again():
     assert judged(OTHER_KEY, BEFORE, asked("n2", 7, 8, key="bad"), refused(), faults=rot) == "UNREADABLE"
 
 
-def test_an_error_in_a_method_that_has_worked_is_the_servers_and_the_verdict_says_what_to_mend():
+def test_a_reply_that_the_adapter_cannot_parse_proves_no_violation_and_the_verdict_says_what_to_mend():
     unread = refused(is_adapters_mistake=True, error="Mine.read (mine.py, line 3) failed: KeyError.")
-    (violation,) = judge_keys(facts(OTHER_KEY, BEFORE, unread, ending=END))
-    assert violation.kind == "UNREADABLE"
-    assert "mine.py, line 3" in violation.summary
-    assert "mend that line" in violation.summary
+    (doubt,) = judge_keys(facts(OTHER_KEY, BEFORE, unread, ending=END))
+    assert doubt.cause == "set-up"
+    assert "mine.py, line 3" in doubt.sentence
+    assert "raise `Failed`" in doubt.sentence
 
 
 def test_a_request_that_an_interrupt_abandoned_is_no_refusal_and_hides_none():

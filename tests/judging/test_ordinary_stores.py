@@ -87,3 +87,9 @@ def test_a_request_that_was_lost_with_its_node_proves_no_stall_in_a_shrunk_case(
     )
     verdict = judged("lost_request.py:Good", hit("gateway1", 1.0, duration=2.0), operations=writes)
     assert verdict.valid is True
+
+
+@pytest.mark.parametrize(("checks_refusals", "valid"), [(True, "unknown"), (UNSET, False)])
+def test_a_node_is_not_convicted_for_the_time_that_its_only_client_waited(checks_refusals, valid):
+    fields = {"operation_timeout": 0.3, "rate": 40, "concurrency": 1, "checks_refusals": checks_refusals}
+    assert judged(f"{HABITS}:StaysDeaf", hit("n1", 3.0, duration=20.0), **fields).valid == valid

@@ -119,7 +119,6 @@ def slow_down_a_dead_node(cluster):
 @pytest.mark.parametrize(
     ("step", "said"),
     [
-        (lambda cluster: cluster.begin("kill", "acceptor1", when="persist nothing"), "never fired"),
         (lambda cluster: cluster.hold("accept", source="acceptor1"), "met no message"),
         (lambda cluster: cluster.drop("propse_ok", dest="clients"), "met no message"),
         (lambda cluster: cluster.exchange("accept"), "met no message"),
@@ -277,3 +276,11 @@ def test_a_power_cut_loses_all_that_was_not_synced(cut):
         cluster.call("write", "x", 1)
         cut(cluster)
         assert "LIN" in cluster.violations()
+
+
+def test_a_trigger_that_never_fired_fails_the_test():
+    cluster = Cluster("paxos").start()
+    cluster.begin("kill", "acceptor1", when="persist nothing")
+    cluster.call("propose", "k", "A")
+    with pytest.raises(IdleStep, match="never fired"):
+        cluster.check()

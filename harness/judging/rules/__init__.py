@@ -3,12 +3,14 @@
 Agents and the runner only record (`facts.py`): each attempt of a client, each start and exit of a node, and
 each fault's span. `judgement.judge_facts` applies these rules to them:
 
+    usual_refusals.py                 what a system refuses also without faults is set aside first
     timeline.py                       when service is claimed, and how certainly
     outages.py                        the table of the times for which clients asked in vain
     missed_claims.py, availability.py no outage of the whole system is longer than it claims
     service.py, keys.py, workers.py   what worked before the faults works after them
     rates.py, rises.py                and it fails no more often than it did, also under a tolerated fault
     counted_attempts.py               which failures count for that
+    each_node.py                      no node goes untested, unless it is a spare or a standby
     cut_off.py                        an outage is still told if the run was interrupted
     exits.py                          every exit is judged, and a node has to stay up
     excuses.py                        an excuse turns a violation into a doubt, and never into a pass

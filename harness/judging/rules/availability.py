@@ -19,7 +19,6 @@ from collections import defaultdict
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 
 from ...verdict import SanityCheck
@@ -28,7 +27,7 @@ from .facts import Facts, Span
 from .gaps import sanity_check_with, with_gaps
 from .missed_claims import MissedClaim, missed_claims, testable_intervals
 from .objections import seconds
-from .thresholds import FAULTS_FOR_A_LATE_RECOVERY, IN_FLIGHT, MIN_REFUSALS
+from .thresholds import IN_FLIGHT, MANY_FAULTS, MIN_REFUSALS
 from .timeline import Interval, timeline_of
 
 if TYPE_CHECKING:
@@ -36,8 +35,6 @@ if TYPE_CHECKING:
 
 DURING = "served-during-faults"
 AFTER = "served-after-faults"
-LATE = "late after"
-"""The key under which a check lists the faults whose late recovery was allowed."""
 
 
 class Availability:
@@ -97,17 +94,11 @@ class Availability:
         """
         observed: dict[str, Any] = dict(counts)
         missing = defaultdict[str, dict[str, None]](dict)
-        late: dict[str, None] = {}
         longest = 0
         for missed in missed_claims(self._facts):
-            if missed.is_allowed:
-                late |= dict.fromkeys(faults_of(missed)[-1:])
-                continue
             for fault in faults_of(missed):
                 missing[fault][missed.outage.kind or "any operation"] = None
                 longest = max(longest, missed.outage.length)
-        if late:
-            observed[LATE] = list(late)
         if missing:
             observed |= {"seconds": round(longest / SECOND, 3), "recovery": self._facts.system.recovery}
         sanity_check = sanity_check_with(
@@ -171,25 +162,12 @@ class Availability:
                 yield from attempts
 
 
-def remarks_on_late_recoveries(facts: Facts, gates: Sequence[SanityCheck]) -> Iterator[str]:
-    """Yield a remark that names the faults from which the system recovered late without failing the run.
-
-    A run with very many faults allows a few late recoveries, since a correct system has them by chance.
-    """
-    checks = (sanity_check for sanity_check in gates if sanity_check.gate in (DURING, AFTER))
-    if late := [fault for sanity_check in checks for fault in sanity_check.observed.get(LATE, ())]:
-        yield (
-            f"The system took longer than the {facts.system.recovery:g} s that it claims to recover from "
-            f"{listed(late)}. Among {len(facts.faults):,} faults, that may be chance."
-        )
-
-
 def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[SanityCheck]) -> Iterator[str]:
     """Yield a hint on the usual cause if a system began to recover too slowly only after many faults."""
     if any(sanity_check.gate == AFTER and not sanity_check.held for sanity_check in gates):
         first = min(missed.interval.start for missed in missed_claims(facts) if missed.after)
         in_time = sum(fault.cleared is not None and fault.cleared < first for fault in facts.faults)
-        if in_time >= FAULTS_FOR_A_LATE_RECOVERY:
+        if in_time >= MANY_FAULTS:
             yield (
                 f"The system first missed its claim to recover at {seconds(first)}, after {in_time:,} "
                 "faults. If a restart has more to read as the run goes on, let the servers compact their "

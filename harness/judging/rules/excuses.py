@@ -33,7 +33,7 @@ from splitbrain.checkers.values import listed
 
 from ...support.server_records import AT_CONNECTION_LIMIT, NOT_SENT
 from ...verdict import Cause
-from .adapter_errors import is_adapters_fault
+from .adapter_errors import SAY_WHAT_IT_MEANS, is_adapters_fault
 from .attempts import FOREVER, Attempt
 from .facts import Span, once_for_facts
 from .objections import Excuse
@@ -192,12 +192,13 @@ def hidden_damage(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
 def excuse_for_errors(facts: Facts, refusals: Sequence[Attempt]) -> Excuse | None:
     """Return why some failed operations may not be the system's fault, or None.
 
-    That is so if most errors came from a method of the adapter that had never worked, if most requests were
+    That is so if most errors arose in the adapter's own code, if most requests were
     never sent, or if a healthy system may have had reason to abort them.
     """
-    mistakes = [attempt for attempt in refusals if is_adapters_fault(facts, attempt)]
+    mistakes = [attempt for attempt in refusals if attempt.is_adapters_mistake]
     if 2 * len(mistakes) > len(refusals):
-        return Excuse(Cause.SET_UP, str(mistakes[-1].error).removesuffix("."))
+        advice = "" if is_adapters_fault(facts, mistakes[-1]) else f". {SAY_WHAT_IT_MEANS}"
+        return Excuse(Cause.SET_UP, f"{str(mistakes[-1].error).removesuffix('.')}{advice}")
     held_back = [str(attempt.error) for attempt in refusals if str(attempt.error).startswith(NOT_SENT)]
     if 2 * len(held_back) > len(refusals):
         advice = ""

@@ -222,24 +222,20 @@ def _rule_on_requested_stop(node: NodeRecord, incarnation: IncarnationRecord) ->
 
 def _rule_on_finished_container(
     facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
-) -> Objection | str | None:
+) -> Objection | None:
     """Decide whether a container that exited with status 0 has crashed, or was a one-off job that finished.
 
     A compose file need not say which containers are one-off jobs. So the exit is a crash if the container has
-    served. Otherwise it gets a remark if it came before the first fault, and makes the run UNKNOWN if it came
-    later.
+    served. Otherwise it makes the run UNKNOWN, since a worker that lacks a setting ends in the same way.
     """
     if node.is_one_off_job:
         return None
     has_served = node.shows_readiness and node.lives[0].up is not None
     if has_served or node.name in facts.jobs:
         return crash(node.name, incarnation.status, incarnation.log, incarnation.end)
-    first_fault_began = facts.quiet[0].end
-    if incarnation.end <= first_fault_began:
-        return "finished before any fault and was taken for a one-off job"
     return Doubt(
-        Cause.DID_NOT_SERVE,
-        f"{node.name} exited with status 0 at {seconds(incarnation.end)}, after the faults had begun, "
+        Cause.SET_UP if incarnation.end <= facts.quiet[0].end else Cause.DID_NOT_SERVE,
+        f"{node.name} exited with status 0 at {seconds(incarnation.end)}, "
         f"and stayed down{_last_words(incarnation)}. If it is a one-off job, let a service depend on it "
         "with `condition: service_completed_successfully`.",
     )

@@ -22,6 +22,7 @@ from splitbrain.histories.errors import Caveat
 from ...agent.disk.crash_points import WITHOUT_DATA
 from .excuses import harm_behind_exit
 from .facts import LOAD, once_for_facts
+from .roles import spares_of
 from .thresholds import SETTLE
 
 if TYPE_CHECKING:
@@ -117,7 +118,10 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
     tracks = {node: facts.attempts.by_node[node] for node in facts.system.served_by(members_at_work(facts))}
     if unasked := [node for node, track in tracks.items() if not track.invoked_during(*facts.after_faults)]:
         yield Caveat(f"Not tested: no client asked {listed(unasked)} for anything at the end of the run.")
-    if standbys := [node for node, track in tracks.items() if track and not track.last_served()]:
+    idle = [node for node, track in tracks.items() if track and not track.last_served()]
+    if spares := [node for node in idle if node in spares_of(facts)]:
+        yield Caveat(f"Not tested: {listed(spares)} never served a request, as the system's `spares` allow.")
+    if standbys := [node for node in idle if node not in spares]:
         yield Caveat(
             f"Not tested: {listed(standbys)} never served a request, as is normal only for a standby."
         )

@@ -21,9 +21,11 @@ from splitbrain.checkers.result import CheckResult, Violation
 
 from ... import parts
 from ...verdict import Cause, SanityCheck
-from .availability import remarks_on_late_recoveries, remarks_on_slower_recoveries
+from .adapter_errors import judge_unread_replies
+from .availability import remarks_on_slower_recoveries
 from .cut_off import judge_cut_off
 from .default_claims import remarks_on_default_claims
+from .each_node import judge_each_node, remarks_on_usual_refusals
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits
 from .gaps import remarks_on_gaps
@@ -101,6 +103,9 @@ def judge_facts(
         if sanity_check.gate not in facts.system.skipped_gates
     ]
 
+    if all(check.valid is not False for check in checks) and (unread := judge_unread_replies(facts)):
+        checks.append(_result_of("replies", "operations", unread))
+
     remarks = [*exits.remarks, *_collect_remarks(facts, checks, all_sanity_checks, interrupted=interrupted)]
     return Judgement(checks, all_sanity_checks, remarks, facts)
 
@@ -127,7 +132,7 @@ def _collect_remarks(
     )
     if passes and not interrupted:  # in an interrupted run, failures may just not have been judged yet
         remarks += remarks_on_allowed_failures(facts)
-        remarks += remarks_on_late_recoveries(facts, all_sanity_checks)
+        remarks += remarks_on_usual_refusals(facts)
         remarks += remarks_on_gaps(all_sanity_checks, facts.faults)
     return remarks
 
@@ -171,7 +176,10 @@ def _check_recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckR
         by_check["readable"] = list(judge_keys(facts))
     # A node that serves nothing and a key that is broken also raise the rates, and say more.
     if not any(isinstance(objection, Violation) for objection in chain(*by_check.values())):
-        by_check["recovery"] = [*service, *judge_rates(facts)] or [*judge_stalls(facts)]
+        by_check["recovery"] = [*service, *judge_rates(facts)] or [
+            *judge_stalls(facts),
+            *judge_each_node(facts),
+        ]
     return [_result_of(name, "operations", objections) for name, objections in by_check.items() if objections]
 
 

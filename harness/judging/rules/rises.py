@@ -134,7 +134,7 @@ def find_rises(
         # Nodes that often refused in the baseline may each own only some keys, and their parts may change.
         # Then single nodes are not judged. And if a fault has put some nodes out of the comparison, the
         # others may well refuse more than all did together.
-        may_be_sharded = usual.rate >= USUAL_REFUSALS
+        may_be_sharded = usual.rate >= USUAL_REFUSALS and facts.control is None
         if may_be_sharded and not are_all_nodes_compared:
             threshold = (1 + usual.rate) / 2  # half of what used to succeed has to fail: 60% becomes 80%
         all_nodes = Rise(

@@ -11,7 +11,7 @@ from splitbrain.systems.contract import SECOND
 # Service.
 
 LIVENESS_TIMEOUT_FACTOR = 3
-"""The liveness timeout as a multiple of `recovery`. A correct Raft exceeds it once in 10,000 runs."""
+"""The liveness timeout as a multiple of `recovery`. A late election or two must fit into it."""
 MIN_EXTRA_WAIT = 10 * SECOND
 """Real processes get at least this on top of `recovery`, because TCP and client libraries back off."""
 MIN_REFUSALS = 3
@@ -27,6 +27,9 @@ MAX_KEYS_CHANGED = 2_000
 
 Writing all keys of an hour's run would take minutes.
 """
+
+MIN_RECOVERIES = 4
+"""A control run lasts at least this many times the system's `recovery`. The first is for its start."""
 
 # Rates of failure.
 
@@ -93,10 +96,8 @@ requests. It gets about as far each time, but may draw its limit at random."""
 
 SIGNIFICANCE_LEVEL = 0.01
 """A kind of operation may be missing from a time span by chance if that is at least this probable."""
-FAULTS_FOR_A_LATE_RECOVERY = 100
-"""One late recovery is allowed per this many faults, since a few split votes can delay an election."""
-LATE_FACTOR = 2
-"""A recovery that is allowed to be late may take this many times as long as the system claims."""
+MANY_FAULTS = 100
+"""A system that is late only after this many faults may have more and more to read at each restart."""
 LONG_FAULT = SECOND
 """Faults that last this long must overlap every kind of operation.
 

@@ -80,6 +80,7 @@ class Inspection(Lifecycle):
         node = self._simulation("Looking into a node").look_at(self._node(name)).node
         if node is None:
             raise UsageError(f"{name} is down, so it has no state to look at; `up` lists the other nodes.")
+        self._simulated.taken[id(node)] = node
         return node
 
     def address(self, node: str) -> tuple[str, int]:

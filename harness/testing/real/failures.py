@@ -7,9 +7,12 @@ import shutil
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from msgspec import structs
+
 from splitbrain.histories import build_history
 from splitbrain.systems.contract import SECOND
 
+from ...api import execute_run
 from ...errors import UsageError
 from ...judging.checks import check_consistency
 from ...judging.closing import CLOSING
@@ -19,17 +22,20 @@ from ...judging.judge import DEFAULT_TIMEOUT
 from ...judging.outage_context import is_about_service
 from ...judging.rules.judgement import RESTING_ON_SILENCE
 from ...report.run_page import write_report
+from ...runner.prepare import prepare_again
+from ...runner.signals import passing_interrupts_on
 from ...spec.record import read_record
+from ...spec.scenario import without_faults
 from ...verdict import Cause, Verdict
 from ...workloads.sets import SetWorkload
 from ..arguments import odd_value_behind
 from ..deploying import in_words
-from ..driven_failures import IF_MEANT, warnings_among
+from ..driven_failures import IF_MEANT, about_repeat_without
 from ..failures import Inconclusive, ViolationFound
 from ..session_defaults import chosen_folder, failure_folder
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
     from pathlib import Path
 
     from splitbrain.checkers.result import CheckResult
@@ -61,8 +67,9 @@ class RealStore:
 class RealEnding:
     """A finished and judged scenario on real processes, whose verdict becomes the test's result.
 
-    With `closes`, the data is read back after the test's steps. Unless that `is_demanded`, what goes wrong
-    only then fails nothing, and `trouble` has a sentence on it.
+    With `closes`, the data is read back after the test's steps. If the test had faults that the system
+    doesn't tolerate (`beyond`), what goes wrong only then fails nothing, and `trouble` has a sentence on it.
+    But the same steps must then pass without those faults.
     """
 
     def __init__(
@@ -73,7 +80,7 @@ class RealEnding:
         odd_values: Sequence[OddValue],
         *,
         closes: bool,
-        is_demanded: bool,
+        beyond: Collection[str],
     ) -> None:
         __tracebackhide__ = True
         self._resolved = resolved
@@ -86,8 +93,11 @@ class RealEnding:
             Verdict.from_json(self._folder.read("verdict.json")), run=str(self._folder.path)
         )
         self.trouble = ""
-        if closes and not is_demanded:
+        self._about_repeat = ""
+        if closes and beyond:
             self._set_the_ending_aside()
+        if self.trouble and not self._verdict.violations:
+            self._repeat_without(beyond)
         self.kinds = tuple(dict.fromkeys(violation.kind for violation in self._verdict.violations))
         if odd_values and self._verdict.valid is not True:
             self._blame_odd_values(odd_values)
@@ -103,6 +113,22 @@ class RealEnding:
         checks = [check for check in verdict.checks if check not in late]
         gates = [sanity_check for sanity_check in verdict.gates if sanity_check.gate != FINAL_PHASE]
         self._verdict = replace(verdict, checks=checks, gates=gates)
+
+    def _repeat_without(self, beyond: Collection[str]) -> None:
+        """Repeat the steps without some kinds of fault. Unless that passes, it takes the place of the run."""
+        spec = self._record.spec
+        ids = {fault.id for fault in spec.plan.faults if fault.fault in beyond}
+        if not (kept := tuple(fault for fault in spec.plan.faults if fault.id not in ids)):
+            return  # no other fault can have caused the trouble
+        steps = without_faults(spec.scenario or (), ids)
+        control = structs.replace(spec, plan=structs.replace(spec.plan, faults=kept), scenario=steps)
+        with passing_interrupts_on():
+            verdict, folder = execute_run(prepare_again(control), self._store.path)
+        if verdict.valid is not True:
+            self._verdict = verdict
+            self._folder = folder
+            self._record = read_record(folder)
+            self._about_repeat = f"\n{about_repeat_without(beyond)}"
 
     def _is_of_the_ending(self, check: CheckResult) -> bool:
         if check.valid is False:
@@ -144,7 +170,7 @@ class RealEnding:
             is_broken = any(check.checker == CLOSING for check in undecided)
             raise Inconclusive(f"{self._in_words()}\n{IF_MEANT}" if is_broken else self._in_words())
         self._store.discard()
-        return [*(check.reason for check in undecided), *warnings_among(self._verdict.remarks)]
+        return [check.reason for check in undecided]
 
     def _had_nothing_to_decide(self, check: CheckResult) -> bool:
         if check.checker == CLOSING:
@@ -204,4 +230,4 @@ class RealEnding:
 
     def _in_words(self) -> str:
         page, _ = write_report(self._folder)
-        return f"{in_words(self._verdict, self._record)}\npage:   {page}"
+        return f"{in_words(self._verdict, self._record)}\npage:   {page}{self._about_repeat}"

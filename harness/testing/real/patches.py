@@ -11,8 +11,8 @@ as patched only if the second and third snapshots agree on it.
 A global that a simulated run has changed, such as a count of starts, is the program's state and no patch.
 Simulated nodes run in the test's own process, so `noting_state` watches each simulation for such names.
 
-Only plain data is compared by value. A function is compared by its file and line, and any other object by its
-class.
+Plain data is compared by value, and a function by its file and line. Any other object is compared by its
+class and its attributes, unless it is machinery of the standard library, such as a logger.
 """
 
 from __future__ import annotations
@@ -22,9 +22,10 @@ import os
 import pickle
 import subprocess
 import sys
+from argparse import Namespace
 from contextlib import contextmanager
 from pathlib import Path, PurePath
-from types import CodeType, FunctionType, ModuleType
+from types import CodeType, FunctionType, ModuleType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...backends.capabilities import is_adapter
@@ -180,7 +181,22 @@ def _as_text(value: Any, depth: int = 0) -> str:
     if isinstance(value, dict | list | tuple | set | frozenset) and depth < MAX_DEPTH:
         parts = [_as_text(part, depth + 1) for part in (value.items() if isinstance(value, dict) else value)]
         return repr(parts if isinstance(value, list | tuple) else sorted(parts))
-    return value.__qualname__ if isinstance(value, type) else f"<{type(value).__qualname__}>"
+    if isinstance(value, type):
+        return value.__qualname__
+    attributes = _attributes_of(value) if depth < MAX_DEPTH else {}
+    return f"<{type(value).__qualname__} {_as_text(attributes, depth + 1)}>"
+
+
+def _attributes_of(value: Any) -> dict[str, Any]:
+    """Return the public attributes of an object that may hold a test's settings."""
+    kind = type(value)
+    if not issubclass(kind, SimpleNamespace | Namespace) and (_is_standard(kind.__module__) or is_ours(kind)):
+        return {}
+    slots = (
+        name for base in kind.__mro__ for name, slot in vars(base).items() if inspect.ismemberdescriptor(slot)
+    )
+    names = {*getattr(value, "__dict__", ()), *slots}
+    return {name: getattr(value, name, None) for name in names if not name.startswith("_")}
 
 
 def _describe_in_new_process(of_test: Description, spec: RunSpec) -> Mapping[str, set[str]] | None:

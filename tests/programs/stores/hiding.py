@@ -212,15 +212,10 @@ class LateOnce(OneNode):
     workloads = ("read-write",)
 
 
-class SlowElecting(Electing):
-    def is_late(self):
-        return self.boots % 30 == 0 and self.is_just_back(3.0)
+class HonestlyLateOnce(LateOnce):
+    """The same store, with a claim that is true."""
 
-
-class LateRegularly(LateOnce):
-    """Broken: it is that late at every 30th restart."""
-
-    roles = one_node(SlowElecting)
+    recovery = 3.5
 
 
 class UnluckyStore(Electing):
@@ -237,9 +232,17 @@ class UnluckyStore(Electing):
 
 
 class Unlucky(LateOnce):
+    """Broken: it claims to be back within 2 s, and now and then takes 5 s."""
+
     name = "unlucky"
     roles = one_node(UnluckyStore)
     settings = {"share": 0.015}
+
+
+class HonestlyUnlucky(Unlucky):
+    """The same store, with a claim that is true."""
+
+    recovery = 6.0
 
 
 class HangingStore(UnluckyStore):
@@ -270,16 +273,6 @@ class Plain(OneNode):
 
 class OneUndecidedRun(Plain):
     checked_properties = ("linearizable", Brittle)
-
-
-class Crashing(Brittle):
-    every = 7
-
-
-class ManyUndecidedRuns(Plain):
-    """Broken: its property raises in many runs, in place of reporting what they have."""
-
-    checked_properties = ("linearizable", Crashing)
 
 
 class CrashingStore(Store):

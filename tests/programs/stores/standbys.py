@@ -37,7 +37,5 @@ class Bad(Good):
 def test_the_others_refuse_after_their_restart():
     with Cluster(Bad if BAD else Good) as cluster:
         cluster.call("write", "x", 1, at="gateway1")
-        if not BAD:
-            assert cluster.wait(cluster.invoke("read", "x", at="gateway2")).outcome == "fail"
         cluster.restart("gateway2")
         cluster.restart("gateway3")
