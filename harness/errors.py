@@ -104,6 +104,13 @@ def writing(what: object) -> Iterator[None]:
         raise UsageError(f"{what} can't be written: {error.strerror or error}.") from error
 
 
+def is_disk_refusal(error: BaseException | None) -> bool:
+    """Return whether an error, or one that caused it, says that a disk is full or read-only."""
+    if error is None:
+        return False
+    return (isinstance(error, OSError) and error.errno in DISK_REFUSES) or is_disk_refusal(error.__cause__)
+
+
 def ignoring_repeated_sigterm(handler: Callable[[int, Any], object]) -> Callable[[int, Any], None]:
     """Wrap a signal handler, so that it ignores any SIGTERM that comes within a second of the first.
 

@@ -1,7 +1,11 @@
 """Runs the simulated and real tests of a campaign file until its budget is used up, and summarises them.
 
-Replays don't count towards a finding's frequency, nor towards `hours` or `runs`. Each night, the replay of a
-finding takes:
+`hours` bounds the whole command, and only a real run that is under way may end later. Replays get up to 30 %
+of it, and shrinking up to 25 % (`schedule.py`). What finds no time is named in the summary, and the next
+campaign begins with it (`before_runs.py`).
+
+Replays don't count towards a finding's frequency, nor towards `runs`. Given the time, the replay of a finding
+takes each night:
 
     simulated and open  a moment if it fails; up to 150 s of processor time if it passes
     simulated, and gone or fixed
@@ -13,10 +17,10 @@ finding takes:
 A real finding is replayed only if a test of the file has its code, backend, hosts, endpoints and commands.
 With `--cluster`, replays run on your own machine.
 
-The store keeps up to 100 failing simulated runs of each finding, and three more each night. Of each slice (up
-to ten minutes) of a real test it keeps what `explore` would: three runs of each finding, each outage, and one
-pass. `splitbrain runs prune --older-than 14d` removes old passing runs, and reduces the journals of old
-campaigns to counts.
+The store keeps up to 100 failing simulated runs of each finding, and three more each night unless the finding
+is known. Of each slice (up to ten minutes) of a real test it keeps what `explore` would: three runs of each
+finding, each outage, and one pass. `splitbrain runs prune --older-than 14d` removes old passing runs and all
+but twenty of a known finding, and reduces the journals of old campaigns to counts.
 
 `summary.json` has what `--json` prints; `campaign.json` the campaign file, the first seed, the systems'
 revisions, and the name of the campaign `before`. `changes/SYSTEM.diff` is the difference of a system's source

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from math import inf
 from typing import TYPE_CHECKING, Any
 
 from ..backends.hosts.failures import refuse
 from ..findings.catalog import CLOSED
 from ..plugins import registry
+from ..search.extent import LEAST_RUNS
 from .retests import due_retests
 from .schedule import Share
 
@@ -44,8 +46,13 @@ def _described(test: Test) -> dict[str, Any]:
 def _warnings(plan: CampaignPlan, tests: Sequence[Test]) -> Iterator[str]:
     """Warn of a budget that may leave a test without a run, which makes the campaign inconclusive."""
     count = sum(not test.canary for test in tests)
+    simulated = [test for test in tests if test.shares_machine and not (test.canary or test.bugs)]
     if plan.runs is not None and plan.runs < count:
         yield f"`runs` is {plan.runs}, so some of the {count} tests will have no run."
+    elif (plan.runs or inf) < LEAST_RUNS * len(simulated) or any(
+        (test.runs or inf) < LEAST_RUNS for test in simulated
+    ):
+        yield f"A simulated test needs {LEAST_RUNS} runs to pass, which `runs` does not allow. Raise `runs`."
     seconds = sum(Share(test, 1).each for test in tests)
     if plan.hours is not None and 3600 * plan.hours < seconds:
         yield f"Running each test once takes about {seconds:.0f} s, more than `hours` allows. Raise `hours`."

@@ -77,16 +77,15 @@ class JournalFile:
         """Append a line. Raises UndecidedError if the disk is full."""
         line = msgspec.json.encode({**self._header, **msgspec.to_builtins(record)}) + b"\n"
         try:
-            written = os.write(self._file, line)
+            while line:  # a disk that fills up takes a part of the line, and refuses the rest
+                line = line[os.write(self._file, line) :]
         except OSError as error:
             if error.errno not in NO_ROOM:
                 raise
-            written = 0
-        if written < len(line):
             raise UndecidedError(
                 f"{self._path} can't be written: the disk is full. Free some space, and run the same command "
                 "to resume."
-            )
+            ) from error
 
 
 def _refuse(sentence: str) -> None:

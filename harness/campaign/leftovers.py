@@ -26,7 +26,7 @@ from .journal import CampaignJournal, read_runs
 from .record import has_ended, read_record, read_summary
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path
 
 WORK = "work"
@@ -43,11 +43,11 @@ def move_to(directory: RunDirectory, store: Path, where: str) -> None:
     move_run(directory, store, where.partition("/")[2])
 
 
-def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
+def rescue(campaign: Path, store: Path, journal: CampaignJournal, is_canary: Callable[[int], bool]) -> None:
     """Check the runs that were in progress when a campaign was killed, and keep those that failed.
 
     The other runs are removed. So are simulated runs, which repeat exactly, and runs with a seeded bug, which
-    are expected to fail. The campaign makes both kinds again.
+    are expected to fail, like those with a number for which `is_canary` holds. The campaign makes them again.
 
     Raises:
         UsageError: the store can't be written.
@@ -64,9 +64,10 @@ def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
         except UsageError:  # as after a power cut. The store lists it as damaged
             move_run(directory, store, directory.path.name)
             continue
+        is_meant_to_fail = record.spec.bugs or (name.isdecimal() and is_canary(int(name)))
         if run and run.where and not (store / run.where).exists():
             move_to(directory, store, run.where)
-        elif (run and run.findings) or is_simulated(record.spec.on) or record.spec.bugs:
+        elif (run and run.findings) or is_simulated(record.spec.on) or is_meant_to_fail:
             continue
         elif verdict := verdict_to_keep(directory):
             begun = RunResult(
@@ -75,6 +76,7 @@ def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
                 workload=record.spec.workload,
                 faults=tuple(sorted(record.spec.faults)),
                 seed=record.spec.seed,
+                settings=record.configuration,
                 revision=record.revision,
                 started=record.started,
                 is_follow_up=run is not None,
@@ -85,13 +87,20 @@ def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
                 journal.append(replace(run, where=(where := place_of(campaign, run))))
             else:
                 where = f"{run.system}/{directory.path.name}-replay"
-                reason = (
-                    "This failure occurred while an earlier finding was replayed. That replay was "
-                    "interrupted."
-                )
-                record_nights(store, _nights(replace(run, where=where), campaign, run.started, reason))
+                _record_replay(replace(run, where=where), campaign, store)
             move_to(directory, store, where)
     shutil.rmtree(work, ignore_errors=True)
+
+
+def _record_replay(run: RunResult, campaign: Path, store: Path) -> None:
+    """Record the findings of a failed replay, unless the campaign has recorded that they failed."""
+    recorded = {
+        night.finding for night in read_nights(store) if night.campaign == campaign.name and night.is_failing
+    }
+    nights = _nights(
+        run, campaign, run.started, "This failure occurred while an earlier finding was replayed."
+    )
+    record_nights(store, [night for night in nights if night.finding not in recorded])
 
 
 def _with_findings(run: RunResult, verdict: Mapping[str, Any]) -> RunResult:
@@ -105,11 +114,13 @@ def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
     Raises:
         UsageError: the earlier campaign is still running.
     """
+    record = None
     with suppress(UsageError):  # without its record, only its summary tells what it has reported
-        if has_ended(earlier, read_record(earlier)):
-            return
+        record = read_record(earlier)
+    if record is not None and has_ended(earlier, record):
+        return
     with CampaignJournal(earlier) as journal:
-        rescue(earlier, store, journal)
+        rescue(earlier, store, journal, record.is_canary if record else lambda _: False)
     summary = read_summary(earlier)
     failing = [finding for finding in summary.findings if finding.wanting] if summary else []
     reported = {name for finding in failing for name in (finding.id, *finding.also, *broader_ids(finding.id))}

@@ -197,18 +197,32 @@ class _Reader:
             if known.system is not None and known.system not in names:
                 sentence = f"there is no system {known.system!r}{meant(known.system, names)}; the file tests "
                 raise self.mistake(f"{sentence}{', '.join(sorted(tested))}.", ("known", number, "system"))
+        canaries = []
         for number, canary in enumerate(plan.canary):
-            with self._at("canary", number, "bug"):
-                yield self._canary(canary, backends[canary.on].hosts if canary.on in backends else ())
-        for on in sorted(backends.keys() - {canary.on for canary in plan.canary}):
+            with self._at("canary", number, *["bug"] * (canary.bug is not None)):
+                canaries.append(self._canary(canary, backends))
+        yield from canaries
+        for on in sorted(backends.keys() - {canary.on for canary in canaries}):
             system, bug = USUAL_CANARY
-            yield self._canary(Canary(system=system, bug=bug, on=on), backends[on].hosts)
+            yield self._canary(Canary(system=system, bug=bug, on=on), backends)
 
-    def _canary(self, canary: Canary, hosts: tuple[NamedHost, ...]) -> Test:
-        found = registry.find("systems", self._beside(canary.system))
-        bugs = tuple(bug.name for bug in named_bugs(found.value, (canary.bug,)))
-        runs = SIMULATED_TRIES if is_simulated(canary.on) else REAL_TRIES
-        test = Test(system=_reference(found), on=canary.on, bugs=bugs, hosts=hosts, canary=True, runs=runs)
+    def _canary(self, canary: Canary, backends: Mapping[str, Test]) -> Test:
+        """Return the test of a canary. It gets the hosts of the test that `backends` has for its backend."""
+        if canary.bug is None and not canary.settings:
+            raise UsageError("[[canary]] needs a seeded `bug`, or `settings` that weaken the system.")
+        test = Test(system="", on=canary.on or "", canary=True)
+        test = _with(test, "system", self._word("system", canary.system))
+        test = replace(
+            _with(test, "bug", canary.bug),
+            workload=self._word("workload", canary.workload),
+            faults=self._word("faults", canary.faults),
+            hosts=backends[test.on].hosts if test.on in backends else (),
+            runs=SIMULATED_TRIES if is_simulated(test.on) else REAL_TRIES,
+        )
+        for name, given in canary.settings.items():
+            test, *others = _with_setting(test, name, given)
+            if others:
+                raise UsageError(f"a canary has one value of {name}; write a [[canary]] for each.")
         test.check()
         return test
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 import dataclasses
 import os
 from contextlib import suppress
+from math import inf
 from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -57,6 +58,8 @@ class Slice(NamedTuple):
     unsettled: tuple[RunResult, ...] = ()
     """The earlier runs of each outage that a longer repeat has yet to prove or clear."""
     has_come_up: bool = False
+    last_start: float = inf
+    """After so many seconds the campaign's time is over, and not even such a repeat begins."""
 
 
 def space_of(test: Test) -> RealSpace:
@@ -89,7 +92,12 @@ class Searches:
         test = runs.tests[place]
         jobs = test.jobs if test.is_searched and not self._is_serial else 1
         budget = Budget(
-            piece.seconds, jobs=jobs, overtime=DEFAULT_OVERTIME, cases=piece.cases, cuts_off=False
+            piece.seconds,
+            jobs=jobs,
+            overtime=min(DEFAULT_OVERTIME, max(0.0, piece.last_start - piece.seconds)),
+            cases=piece.cases,
+            cuts_off=False,
+            last_start=piece.last_start,
         )
         if place not in self._searches:
             self._searches[place] = self._open(runs, test, budget, seed)
@@ -153,6 +161,7 @@ class _SliceRecords:
         result = replace(
             result,
             number=self._runs.number_of(self._place, result.seed),
+            is_canary=test.canary,
             machine_seconds=round(self._reported_at - before, 3),
             where=None if folder is None else str(folder),
         )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from math import inf
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
@@ -31,6 +32,8 @@ class Tried:
     verdicts: dict[str, list[Mapping[str, Any]]] = field(default_factory=dict)
     """The verdicts of each run's replays, by the run's specification. One may stand for many repeats."""
     seconds_left: float = CONFIRMING_SECONDS
+    deadline: float = inf
+    """The monotonic time by which the replays of the present finding should end. It always gets one."""
 
 
 def replays_of_a_night(
@@ -40,21 +43,26 @@ def replays_of_a_night(
 
     `replay(None)` makes one run. `replay(seconds)` repeats the run until it fails, or has passed about ten
     times. `rate` says how often earlier replays showed the finding. Replays beyond the first `REAL_TRIES` use
-    up the time that is left in `tried`.
+    up the time that is left in `tried`. No further replay begins that would end after its deadline.
     """
     verdicts: list[Mapping[str, Any]] = []
+    began = monotonic()
+
+    def has_time() -> bool:
+        now = monotonic()
+        return not verdicts or now + (now - began) / len(verdicts) <= tried.deadline
 
     def add_further(seconds: float | None) -> None:
-        began = monotonic()
+        before = monotonic()
         verdicts.append(replay(seconds))
-        tried.seconds_left -= monotonic() - began
+        tried.seconds_left -= monotonic() - before
 
-    while len(verdicts) < REAL_TRIES and not failures_among(verdicts):
+    while has_time() and len(verdicts) < REAL_TRIES and not failures_among(verdicts):
         verdicts.append(replay(None))
-    while tried.seconds_left > 0 and _wants_more_failures(finding, rate, verdicts):
+    while has_time() and tried.seconds_left > 0 and _wants_more_failures(finding, rate, verdicts):
         add_further(None)
-    while tried.seconds_left > 0 and _wants_more_passes(rate, verdicts):
-        add_further(tried.seconds_left)
+    while has_time() and tried.seconds_left > 0 and _wants_more_passes(rate, verdicts):
+        add_further(min(tried.seconds_left, tried.deadline - monotonic()))
     return verdicts
 
 

@@ -3,44 +3,39 @@
 from __future__ import annotations
 
 import json
+from contextlib import suppress
 from datetime import UTC, datetime
-from itertools import islice
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ..errors import UsageError
-from ..findings.catalog import SMALLEST, Finding
-from ..findings.lookup import look_up
+from ..errors import UndecidedError, UsageError, is_disk_refusal
+from ..findings.catalog import SMALLEST
 from ..findings.nights import FAILING, Night, record_nights
 from ..findings.outages import record_outages
 from ..report.campaign import MAX_FINDINGS, render_campaign, render_campaign_junit
 from ..report.run_page import write_report
 from ..runner.signals import interrupts
-from ..search.real.shrink_run import MAX_REAL_SHRINKS, is_worth_shrinking
 from ..store.directory import RunDirectory
 from ..support.files import replace_file
 from ..support.outputs import JUNIT, write_output
-from ..support.subcommand import Subcommand
 from ..support.typed_json import from_json
 from ..web.in_store import write_pages
 from .baseline import keep_baseline
+from .execute import no_room
 from .record import SUMMARY, write_record
+from .shrinking import shrink_findings
 from .summary import summarise
 from .totals import Totals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
+    from ..report.documents.campaign import Undone
     from .execute import Campaign
     from .schedule import Schedule
-
-    Shrink = Callable[[Path, Finding, float], object]
-
-REAL_SHRINK_FACTOR = 4
-"""A real finding is shrunk this many times longer than a simulated one, since its runs are slow."""
+    from .shrinking import Shrink
 
 
 def finish(
@@ -55,16 +50,43 @@ def finish(
 ) -> dict[str, Any]:
     """Write the reports of a campaign that ended or was stopped, and return its summary.
 
-    `shrink` gets the store, a finding and seconds; `tell` gets sentences about progress. `junit` gets a copy
-    of the JUnit report. `totals` are those that `conduct` has kept. An interrupt ends only the shrinking.
+    `tell` gets sentences about progress, and `junit` a copy of the JUnit report. `totals` are those that
+    `conduct` has kept. An interrupt ends only the shrinking. If the disk is full, the summary is still
+    returned, as that of a campaign which can be resumed.
 
     Raises:
         UsageError: a file can't be written.
     """
-    today = datetime.now(UTC).date()
     totals = totals or Totals.of_journal(campaign)
+    try:
+        return _finish(
+            campaign, schedule, totals, new_baseline=new_baseline, shrink=shrink, tell=tell, junit=junit
+        )
+    except (UsageError, UndecidedError, OSError) as error:
+        if not is_disk_refusal(error):
+            raise
+        schedule.stopped = True
+        schedule.why_stopped = no_room(error)
+    tell(schedule.why_stopped)
+    summary = _summary(campaign, schedule, totals)
+    if junit is not None:
+        with suppress(UsageError):  # it may be on another disk
+            replace_file(junit, render_campaign_junit(summary))
+    return summary
+
+
+def _finish(
+    campaign: Campaign,
+    schedule: Schedule,
+    totals: Totals,
+    *,
+    new_baseline: bool,
+    shrink: Shrink,
+    tell: Callable[[str], object],
+    junit: Path | None,
+) -> dict[str, Any]:
     with interrupts() as interrupted:
-        summary = summarise(campaign, today, totals, interrupted=schedule.stopped, why=schedule.why_stopped)
+        summary = _summary(campaign, schedule, totals)
         if not schedule.stopped:
             record_nights(
                 campaign.store,
@@ -74,12 +96,12 @@ def finish(
         _write_summary(campaign, summary, junit)  # in case the shrinking is killed
     if not schedule.stopped and not interrupted():
         try:
-            _explain(campaign, summary["findings"], shrink, tell)
+            totals.undone = _explain(campaign, summary["findings"], shrink, schedule.deadline(), tell)
         except KeyboardInterrupt:
             tell("Shrinking was interrupted; `splitbrain findings shrink` goes on with it.")
     with interrupts():
         if not schedule.stopped:
-            summary = summarise(campaign, today, totals)  # with the smaller replays
+            summary = _summary(campaign, schedule, totals)  # with the smaller replays
             _write_summary(campaign, summary, junit)
         write_pages(campaign.store, summary)
         if not schedule.stopped:
@@ -91,6 +113,17 @@ def finish(
     return summary
 
 
+def _summary(campaign: Campaign, schedule: Schedule, totals: Totals) -> dict[str, Any]:
+    return summarise(
+        campaign,
+        datetime.now(UTC).date(),
+        totals,
+        interrupted=schedule.stopped,
+        why=schedule.why_stopped,
+        took=schedule.seconds_used,
+    )
+
+
 def _write_summary(campaign: Campaign, summary: Mapping[str, Any], junit: Path | None) -> None:
     text = render_campaign(summary, width=100, verbose=True, colour=False)
     replace_file(campaign.folder / "summary.txt", text + "\n")
@@ -100,49 +133,35 @@ def _write_summary(campaign: Campaign, summary: Mapping[str, Any], junit: Path |
 
 
 def _explain(
-    campaign: Campaign, findings: Iterable[Mapping[str, Any]], shrink: Shrink, tell: Callable[[str], object]
-) -> None:
+    campaign: Campaign,
+    findings: Iterable[Mapping[str, Any]],
+    shrink: Shrink,
+    deadline: float,
+    tell: Callable[[str], object],
+) -> list[Undone]:
     """Shrink the findings that showed in a campaign where useful, and write a report on one run of each.
 
-    Findings of seeded bugs are left out, and at most `MAX_FINDINGS` are handled.
+    Findings of seeded bugs are left out, and at most `MAX_FINDINGS` are handled. Returns those for whose
+    shrinking there was no time before the monotonic `deadline`.
     """
-    store = campaign.store
-    seconds = campaign.plan.shrink
-    plans = 0
-    failing = (
+    failing = [
         finding for finding in findings if finding["change"] in FAILING and finding["state"] != "seeded"
-    )
-    for finding in islice(failing, MAX_FINDINGS):
-        name = finding["id"]
-        run = finding["in_campaign"]["run"]
+    ]
+    due = {}
+    for finding in failing[:MAX_FINDINGS]:
+        # The time of an earlier night may not have sufficed, and a small run is soon shown to be gone.
+        is_small = Path(finding["replay"]).parent == campaign.store / SMALLEST
+        has_shown_again = finding["id"] in finding["nights"][-1]["showed"]
+        is_due = (has_shown_again or not is_small) if finding["simulated"] else finding["wanting"]
+        if is_due:
+            due[finding["id"]] = finding["in_campaign"]["run"]
+    undone = shrink_findings(campaign, due, shrink, deadline, tell)
+    if failing:
+        tell("Writing the report")
+    for finding in failing[:MAX_FINDINGS]:
         try:
-            # The time of an earlier night may not have sufficed, and a small run is soon shown to be gone.
-            is_due = (
-                Path(finding["replay"]).parent != store / SMALLEST or name in finding["nights"][-1]["showed"]
-            )
-            if seconds and finding["simulated"] and is_due:
-                tell(f"Looking for the smallest run that shows {name}")
-                shrink(store, look_up(store, name, datetime.now(UTC)), seconds)
-            elif (
-                seconds
-                and run
-                and plans < MAX_REAL_SHRINKS
-                and finding["wanting"]
-                and is_worth_shrinking(RunDirectory(Path(run)), name, finding["kind"])
-            ):
-                tell(f"Looking for the faults that {name} needs")
-                plans += 1
-                _shrink_plan(run, finding["kind"], REAL_SHRINK_FACTOR * seconds)
-            if run is not None:
+            if run := finding["in_campaign"]["run"]:
                 write_report(RunDirectory(Path(run)))
         except UsageError as error:  # the finding is reported regardless
-            tell(f"{name}: {error}")
-
-
-def _shrink_plan(run: str, kind: str, seconds: float) -> None:
-    """Shrink a real run in a process of its own, which may have to become root. Raises UsageError."""
-    words = ["shrink", run, "--kind", kind, "--time-limit", str(seconds)]
-    with TemporaryDirectory(prefix="splitbrain-") as store:
-        result = Subcommand(words, Path(store), 2 * seconds, takes_store=False).wait()
-    if result.get("error"):
-        raise UsageError(result["reason"])
+            tell(f"{finding['id']}: {error}")
+    return undone

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import shutil
 import tempfile
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from time import perf_counter
 from typing import TYPE_CHECKING
@@ -77,13 +77,9 @@ class Runs:
         begun = perf_counter()
         run = self.begun(number)
         test = self.tests[number % len(self.tests)]
-        store = self.scratch(number)
         marks = NO_MARKS if test.canary else self.marks
-        run = simulate_one(
-            test, run, store, marks, check_determinism=run.seed == self.first and not test.canary
-        )
-        if run.where is None:
-            shutil.rmtree(store, ignore_errors=True)
+        is_first = run.seed == self.first and not test.canary
+        run = simulate_one(test, run, partial(self.scratch, number), marks, check_determinism=is_first)
         return replace(run, seconds=round(perf_counter() - begun, 4))
 
     def begun(self, number: int, reason: str = "") -> RunResult:
@@ -101,6 +97,7 @@ class Runs:
             reason=reason,
             seed=self.seed_of(number),
             bugs=test.bugs,
+            is_canary=test.canary,
             revision=self.revisions.get(test.system, ""),
             started=datetime.now(UTC).isoformat(timespec="milliseconds"),
         )

@@ -4,6 +4,12 @@ Tests share core time by weight: the next run belongs to the test that has used 
 test gets a slice of its search, a batch of runs of up to ten minutes, for which it has a machine to itself.
 So simulated and real runs take turns. Canaries come before everything else, until each is detected.
 
+A test can't pass with too few runs. So in the first half of the time, the simulated tests that still have
+too few go before the others, and so do the tests that had too few in the night before.
+
+`hours` bounds the whole command. The runs therefore end early enough for the report, and for shrinking the
+findings that they have made.
+
 Each test goes through the seeds from the first one on. A run is a number: `number % tests` is its test, and
 `number // tests` its place among the seeds. So the remaining work follows from the finished numbers.
 """
@@ -13,6 +19,8 @@ from __future__ import annotations
 from math import ceil, inf
 from typing import TYPE_CHECKING
 
+from ..search.extent import LEAST_RUNS
+from ..search.real.budget import DEFAULT_OVERTIME
 from ..store.run_journals import FAILED
 from .real import Slice
 
@@ -44,6 +52,12 @@ MAX_FOLLOW_UPS_CARRIED = 3
 
 Any others wait for later batches.
 """
+REPORT_SHARE, MOST_REPORT_SECONDS = 0.04, 120.0
+"""The share of `hours` that is kept for the last simulated runs and the report, and its upper limit."""
+REPLAY_SHARE, SHRINK_SHARE = 0.3, 0.25
+"""The largest shares of `hours` for replaying the earlier findings, and for shrinking."""
+FOLLOW_UP_SHARE = 0.05
+"""The share of `hours`, at its end, in which real runs are only repeated to settle their outages."""
 MAX_FAILED_STARTS = 5
 """A test on real processes is given up when this many of its runs in a row could not be carried out."""
 
@@ -71,6 +85,8 @@ class Share:
         """The runs of each outage that a longer repeat has yet to prove or clear, by seed."""
         self.has_come_up = False
         self.failed_starts = 0
+        self.is_behind = False
+        """Whether the test had too few runs in the campaign before."""
 
     @property
     def each(self) -> float:
@@ -98,14 +114,25 @@ class Share:
             return False
         return self.test.runs is None or self.runs + self.under_way < self.test.runs
 
+    @property
+    def runs_lacking(self) -> int:
+        """How many more runs the test needs at least, before it can pass."""
+        if self.test.shares_machine:
+            return max(0, LEAST_RUNS - self.runs - self.under_way)
+        return int(not self.seconds and not self.under_way)
+
     def take(self) -> int:
         """Reserve the test's next unused seed, and return its offset from the first seed."""
-        while self.next_place in self.done:
-            self.done.discard(self.next_place)
-            self.next_place += 1
+        self.skip_done()
         self.next_place += 1
         self.under_way += 1
         return self.next_place - 1
+
+    def skip_done(self) -> None:
+        """Go past the seeds that are done, and forget them."""
+        while self.next_place in self.done:
+            self.done.discard(self.next_place)
+            self.next_place += 1
 
     def add_real(self, run: RunResult, place: int) -> None:
         """Record a real run: that its seed is used, whether its cluster came up, and any unproved outage."""
@@ -126,14 +153,23 @@ class Schedule:
         cores: the number of concurrent simulated runs.
         machines: the number of concurrent real runs.
         clock: returns seconds since any fixed time.
+        begun: the clock's time at which the command began, if that was not just now.
     """
 
     def __init__(
-        self, tests: Sequence[Test], plan: CampaignPlan, cores: int, machines: int, clock: Callable[[], float]
+        self,
+        tests: Sequence[Test],
+        plan: CampaignPlan,
+        cores: int,
+        machines: int,
+        clock: Callable[[], float],
+        *,
+        begun: float | None = None,
     ) -> None:
         self._cores = cores
         self._clock = clock
-        self._begun = clock()
+        self._begun = clock() if begun is None else begun
+        self._runs_began = 0.0
         self._most_runs = plan.runs
         self._most_seconds = None if plan.hours is None else plan.hours * 3600
         self._seconds_before = 0.0
@@ -145,10 +181,30 @@ class Schedule:
         self.stopped = False
         self.why_stopped = ""
         """Why the campaign was stopped early. It is empty if the user interrupted it."""
+        self.shrink_seconds = 0.0
+        """How long it may take to shrink the findings that the runs have made so far."""
+        self._may_shrink = bool(plan.shrink)
 
-    def start_clock(self) -> None:
-        """Count the campaign's time from now on."""
-        self._begun = self._clock()
+    def start_runs(self) -> None:
+        """Take note that the replays are over."""
+        self._runs_began = self.seconds_used
+
+    def deadline(self, share: float = 1.0) -> float:
+        """Return by when on the clock work has to end that begins now, and may take a `share` of `hours`."""
+        return self._clock() + min(share * (self._most_seconds or inf), self._seconds_until_report)
+
+    @property
+    def _seconds_until_report(self) -> float:
+        whole = self._most_seconds or inf
+        return whole - min(REPORT_SHARE * whole, MOST_REPORT_SECONDS) - self.seconds_used
+
+    def _seconds_for(self, share: Share) -> float:
+        """Return for how much longer a test may begin new cases."""
+        whole = self._most_seconds or inf
+        kept = min(self.shrink_seconds, SHRINK_SHARE * whole)
+        if not share.test.shares_machine:
+            kept = max(kept, min(FOLLOW_UP_SHARE * whole, DEFAULT_OVERTIME))
+        return self._seconds_until_report - kept
 
     def test_of(self, number: int) -> int:
         """Return the index of the test to which the run with this number belongs."""
@@ -172,6 +228,7 @@ class Schedule:
             share.failed_starts = share.failed_starts + 1 if run.verdict == FAILED and not before else 0
         elif before:
             share.done.add(place)
+            share.skip_done()
         else:
             share.under_way -= 1
 
@@ -191,14 +248,14 @@ class Schedule:
             else:
                 share = self._unsettled()[0]
                 cases = 0
-                seconds = SHORTEST_SLICE_SECONDS
+                seconds = min(SHORTEST_SLICE_SECONDS, self._seconds_until_report)
                 self._settling.add(share)
             # A slice that is under way on another machine may be making those follow-ups.
             outages = [] if share.slices else list(share.unsettled.values())[:MAX_FOLLOW_UPS_CARRIED]
             number = share.next_place * len(self.shares) + self.shares.index(share)
-            piece = Slice(
-                number, cases, seconds, tuple(run for runs in outages for run in runs), share.has_come_up
-            )
+            unsettled = tuple(run for runs in outages for run in runs)
+            last_start = max(self._seconds_until_report, 1.0)
+            piece = Slice(number, cases, max(seconds, 1.0), unsettled, share.has_come_up, last_start)
             share.slices.append(piece)
             share.next_place += cases
             share.under_way += cases
@@ -216,7 +273,7 @@ class Schedule:
         """Return True if simulated runs come next, False for real ones, and None if all are done."""
         if share := self._neediest():
             return share.test.shares_machine
-        return False if self._unsettled() and not self.stopped else None
+        return False if self._unsettled() and not self.stopped and self._seconds_until_report > 0 else None
 
     def _unsettled(self) -> list[Share]:
         idle = (share for share in self.shares if not share.slices and share not in self._settling)
@@ -229,19 +286,23 @@ class Schedule:
         rivals = self._wanting()
         cases = inf
         seconds = inf
+        left = self._seconds_for(share)
         if share.test.runs is not None:
             cases = share.test.runs - share.runs - share.under_way
         if self._most_runs is not None:
             speeds = {rival: rival.test.weight / max(rival.cores * rival.each, 1e-6) for rival in rivals}
             cases = min(cases, self._runs_left * (speeds[share] / sum(speeds.values())))
         if self._most_seconds is not None:
-            left = self._most_seconds - self.seconds_used
             in_all = left * self._cores + sum(rival.used * rival.test.weight for rival in rivals)
             fair = in_all / sum(rival.test.weight for rival in rivals)
-            seconds = min(left, (fair - share.used) * share.test.weight / share.cores)
+            seconds = (fair - share.used) * share.test.weight / share.cores
+            # A slice can't be shortened once it has begun, so it leaves time to shrink what it may find.
+            spare = min(SHRINK_SHARE * self._most_seconds, LONGEST_SLICE_SECONDS) * self._may_shrink
+            if (cautious := self._seconds_until_report - spare) >= SHORTEST_SLICE_SECONDS:
+                seconds = min(seconds, cautious)
         return (
             ceil(min(cases / self._machines, MAX_CASES_OF_A_SLICE)),
-            min(max(seconds, SHORTEST_SLICE_SECONDS), LONGEST_SLICE_SECONDS),
+            min(max(seconds, SHORTEST_SLICE_SECONDS), LONGEST_SLICE_SECONDS, left),
         )
 
     @property
@@ -263,17 +324,32 @@ class Schedule:
         return max(0.0, min(known)) if known else None
 
     def _neediest(self) -> Share | None:
-        if self.stopped:
+        if self.stopped or self._seconds_until_report <= 0:
             return None
         for share in self.shares:
             if share.test.canary and share.is_open:
                 return share
-        if self._runs_left <= 0 or self.seconds_used >= (self._most_seconds or inf):
+        if self._runs_left <= 0:
             return None
-        return min(self._wanting(), key=lambda share: share.used, default=None)
+        wanting = self._wanting()
+        urgent = self._short_of_runs(wanting)
+        behind = [share for share in urgent if share.is_behind]
+        return min(behind or urgent or wanting, key=lambda share: share.used, default=None)
+
+    def _short_of_runs(self, shares: Sequence[Share]) -> list[Share]:
+        """Return the tests that go first, so that they get enough runs for a verdict."""
+        if 2 * self.seconds_used > (self._most_seconds or inf) + self._runs_began:
+            return []
+        lacking = {share: share.runs_lacking for share in shares}
+        if sum(lacking.values()) > self._runs_left:
+            return []  # some test will have too few in any order
+        return [
+            share for share in shares if lacking[share] and (share.test.shares_machine or share.is_behind)
+        ]
 
     def _wanting(self) -> list[Share]:
-        return [share for share in self.shares if share.is_open and not share.test.canary]
+        tests = (share for share in self.shares if share.is_open and not share.test.canary)
+        return [share for share in tests if self._seconds_for(share) > 0]
 
     @property
     def _runs_left(self) -> float:

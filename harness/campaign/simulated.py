@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from datetime import datetime
 from typing import TYPE_CHECKING
 from zlib import crc32
@@ -9,6 +10,7 @@ from zlib import crc32
 from msgspec.structs import replace
 
 from ..backends.sim.watchdog import StuckError
+from ..errors import UndecidedError, UsageError, is_disk_refusal
 from ..findings.fingerprint import fingerprint
 from ..replay.simulated_run import keep_case
 from ..search.generate.cases import draw, surveyed
@@ -17,6 +19,7 @@ from ..simulation.coverage import milestones_of
 from ..store.run_journals import FAILED, RunResult
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
 
     from ..findings.known import Marks
@@ -38,16 +41,19 @@ JOURNALED = (
     "kinds",
     "reached",
     "nodes",
+    "settings",
+    "outage",
 )
 """The fields of a simulated run's result that a campaign's journal keeps."""
 
 
 def simulate_one(
-    test: Test, run: RunResult, store: Path, marks: Marks, *, check_determinism: bool
+    test: Test, run: RunResult, new_store: Callable[[], Path], marks: Marks, *, check_determinism: bool
 ) -> RunResult:
     """Simulate one run of a campaign's test, and return its result.
 
-    A run that fails is simulated once more to write its directory into `store`, unless the test is a canary.
+    A run that fails is simulated once more to write its directory into a `new_store`, unless the test is a
+    canary. If that can't be written, the result still has its findings.
     """
     space = surveyed(test.system, test.bugs, test.limits)
     task = Task(test.system, test.bugs, test.limits, space.vocabulary, sample=0, marks=marks)
@@ -65,6 +71,15 @@ def simulate_one(
     )
     if run.verdict != "invalid" or test.canary:
         return run
-    verdict, directory = keep_case(case_of(space, made), store, datetime.fromisoformat(run.started))
+    store = None
+    try:
+        store = new_store()
+        verdict, directory = keep_case(case_of(space, made), store, datetime.fromisoformat(run.started))
+    except (UndecidedError, UsageError, OSError) as error:
+        if not (isinstance(error, UndecidedError) or is_disk_refusal(error)):
+            raise
+        if store is not None:
+            shutil.rmtree(store, ignore_errors=True)
+        return replace(run, findings=made.findings, not_stored="the disk of the store has too little room")
     found = fingerprint(run.system, verdict.to_json()["violations"])
     return replace(run, findings=made.findings, reason=found.sentence, where=str(directory.path))

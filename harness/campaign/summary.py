@@ -4,8 +4,7 @@ Everything follows from the plan and the journal, so a campaign can be summarise
 The first of these decides the exit code: an unexpected finding; an error of splitbrain; a reason
 to doubt that anything was tested, above all an undetected canary; a missed bound.
 
-A test with too few simulated runs is mentioned beside a pass, but does not change the exit code. The plan
-sets the length, and short plans have passed since the first release that had campaigns.
+Each test has a verdict of its own (`verdicts.py`), and the campaign passes only if all of them do.
 """
 
 from __future__ import annotations
@@ -26,31 +25,32 @@ from ..conclusion.summary import (
     unrepeated_crash,
 )
 from ..errors import UNKNOWN
+from ..findings.catalog import CLOSED
 from ..findings.known import Marks
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
 from ..report.code_changes import changed_files, changes_file, read_changes
+from ..report.documents.campaign import Undone
 from ..report.text import plural
 from ..search.real.follow_up import settling_command
 from ..store.run_journals import RunResult, share_under_faults
 from ..support.typed_json import to_json
 from ..verdict import Cause
 from .absent_hosts import read_absences
-from .baseline import judge_bounds
-from .totals import OUTCOMES, TestCounts, Totals
+from .baseline import DamagedBaselineError, judge_bounds
+from .known_rates import with_rates
+from .totals import MAX_LISTED_RUNS, MORE_TIME, OUTCOMES, TestCounts, Totals
 from .triage import CampaignFinding, what_was_found
+from .verdicts import judge_tests
 
 if TYPE_CHECKING:
     import datetime as dt
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
     from pathlib import Path
 
     from .execute import Campaign
 
-MAX_LISTED_RUNS = 5
-"""Maximum number of runs that could not be carried out and are listed individually."""
 MAX_LISTED_ABSENCES = 3
-GONE = "{} failed, but the details are lost: the files were removed from the store."
 
 
 def summarise(
@@ -60,31 +60,42 @@ def summarise(
     *,
     interrupted: bool = False,
     why: str = "",
+    took: float | None = None,
 ) -> dict[str, Any]:
     """Return the summary of a campaign so far.
 
     `why` says what interrupted the campaign, if it was not the user. It is a clause, or whole sentences if
-    the campaign can't be resumed.
+    the campaign can't be resumed. `took` is the seconds that the whole job has taken.
 
     Raises:
-        UsageError: its journal is damaged.
+        UsageError: its journal is of a newer version, or the marks are invalid.
     """
     totals = totals or Totals.of_journal(campaign)
-    tallies, broken = totals.tests, totals.broken
+    tallies = totals.tests
     tests = [test_counts for test_counts in tallies if not test_counts.test.canary]
     runs = sum(test_counts.outcomes.total() for test_counts in tests)
-    found, gone = what_was_found(campaign, totals.failing, totals.ran, today)
+    found, unlisted = what_was_found(campaign, totals.failing, totals.ran, today)
+    suspected: dict[int, list[str]] = {}
+    for number, shown in enumerate(found):
+        found[number], by_test = with_rates(shown, tallies)
+        for place, sentence in by_test.items():
+            suspected.setdefault(place, []).append(sentence)
     totals.count_known_runs(found)
-    marks = dataclasses.replace(Marks.of_store(campaign.store), today=today)
-    totals.mark_known_outages(marks.with_known(campaign.known_until))
-    bounds = judge_bounds(campaign, totals.real_runs)
-    begun = [
-        test_counts for test_counts in tallies if test_counts.outcomes or not interrupted
-    ]  # the others get their turn later
-    doubts = [doubt for test_counts in reversed(begun) for doubt in test_counts.doubts()]
+    marks = dataclasses.replace(Marks.of_store(campaign.store), today=today).with_known(campaign.known_until)
+    totals.mark_known_outages(marks)
+    unlisted = {name: runs for name, runs in unlisted.items() if not (marks.is_known(name) or runs[0].bugs)}
+    judged = judge_tests(tallies, found, unlisted, suspected)
+    # After an interrupt, the tests without a run get their turn later.
+    doubts = [
+        doubt for test in reversed(judged) if test.counts.outcomes or not interrupted for doubt in test.doubts
+    ]
     doubts += totals.doubts_about_night()
-    if gone:
-        doubts.insert(0, Doubt(Cause.HARNESS_ERROR, GONE.format(plural(gone, "run"))))
+    doubts.sort(key=lambda doubt: doubt.sentence.endswith(MORE_TIME))  # any other reason says more
+    try:
+        bounds = judge_bounds(campaign, totals.real_runs)
+    except DamagedBaselineError as error:
+        bounds = []
+        doubts.append(Doubt(Cause.SET_UP, str(error)))
     if interrupted:
         sentence = (
             why if why.endswith(".") else f"{why or 'It was interrupted'}; the same command resumes it."
@@ -93,7 +104,8 @@ def summarise(
     crash = next(
         (f"{test.title}: {unrepeated_crash(test.search)}" for test in tests if test.search.crashes), ""
     )
-    verdict = _conclude(runs, found, broken, doubts, bounds, crash=crash, interrupted=interrupted)
+    unstored = f"{_about_unlisted(unlisted)} {crash}".strip()
+    verdict = _conclude(runs, found, totals, doubts, bounds, unstored=unstored, interrupted=interrupted)
     verdict = replace(verdict, has_usage_error=any(counts.is_set_up_wrongly for counts in tallies))
     known_runs = sum(test.known_runs for test in tests)
     about_known_runs = about_known(known_runs, are_further=verdict.valid is False)
@@ -106,7 +118,6 @@ def summarise(
             f" {test.title}:{told}" for test in tests if (told := about_cleared_outages(test.search))
         )
         reason += _undecided(bounds)
-        reason += _barely_searched([test_counts for test_counts in tests if test_counts.too_few])
     absences = read_absences(campaign.folder)
     about_hosts = [f"{absence}." for absence in absences if str(absence) not in reason]
     reason = " ".join([reason, *about_hosts[-MAX_LISTED_ABSENCES:]])
@@ -125,6 +136,7 @@ def summarise(
         "runs": runs,
         "excused": known_runs,
         "seconds": round(totals.seconds, 1),
+        "took": None if took is None else round(took, 1),
         "under_faults": share_under_faults(run for test_counts in tests for run in test_counts.real_runs),
         "findings": [shown.to_json() for shown in found],
         "bounds": bounds,
@@ -138,18 +150,23 @@ def summarise(
         ],
         "longest_outage": about_longest_outage(test.search.longest_outage for test in tests),
         "cleared_outages": [
-            {"test": test.title, "reason": outage.run.reason, "run": str(campaign.store / outage.run.where)}
+            {
+                "test": test.title,
+                "reason": outage.run.doubt or outage.run.reason,
+                "run": str(campaign.store / outage.run.where),
+            }
             for test in tests
             for outage in sorted(test.search.suspicions.values(), key=lambda outage: not outage.unexplained)
             if outage.state == "cleared" and outage.run.where
         ],
-        "failed": [{"number": run.number, "reason": run.reason} for run in broken[:MAX_LISTED_RUNS]],
+        "failed": [{"number": run.number, "reason": run.reason} for run in totals.broken],
         "canaries": [
             {**test_counts.to_json(), "convicted": test_counts.outcomes["invalid"] > 0}
             for test_counts in tallies
             if test_counts.test.canary
         ],
-        "tests": [test_counts.to_json() for test_counts in tests],
+        "tests": [test.to_json() for test in judged if not test.counts.test.canary],
+        "undone": [] if interrupted else to_json([*_undone(found, tests), *totals.undone]),
         "coverage": [
             {
                 **dict(zip(("system", "on", "workload", "fault"), key, strict=True)),
@@ -164,14 +181,14 @@ def summarise(
 def _conclude(
     runs: int,
     found: Sequence[CampaignFinding],
-    broken: Sequence[RunResult],
+    totals: Totals,
     doubts: Sequence[Doubt],
     bounds: Sequence[Mapping[str, Any]],
     *,
-    crash: str,
+    unstored: str,
     interrupted: bool,
 ) -> Summary:
-    """Return the verdict of a campaign. `crash` describes a crash for which no run was stored, if any."""
+    """Return the verdict of a campaign. `unstored` describes the failures for which it has no run, if any."""
     wanting = [shown for shown in found if shown.is_wanting]
     expected = Counter(
         shown.finding.state for shown in found if shown.night.is_failing and not shown.is_wanting
@@ -179,7 +196,7 @@ def _conclude(
     about_expected = f" Expected findings: {_counted(expected)}." if expected else ""
     if quiet := Counter(shown.night.words for shown in found if not shown.night.is_failing):
         about_expected += f" Earlier findings: {_counted(quiet)}."
-    failing = len({number for shown in wanting for number in shown.numbers})
+    failing = sum({number: runs for shown in wanting for number, runs in shown.numbers.items()}.values())
     states = _counted(
         Counter("overdue" if shown.finding.state == "overdue" else shown.night.change for shown in wanting)
     )
@@ -190,15 +207,17 @@ def _conclude(
     violated = f"{len(wanting)} {found_words} attention ({states}): {failed}."
     passed = f"No {'other ' if expected else ''}violation in {plural(runs, 'run')}"
     missed = next((bound["told"] for bound in bounds if bound["state"] == "missed"), "")
-    if broken:
-        sentence = f"{plural(len(broken), 'run')} could not be carried out. The first: {broken[0].reason}"
+    if broken := totals.broken:
+        sentence = (
+            f"{plural(totals.broken_runs, 'run')} could not be carried out. The first: {broken[0].reason}"
+        )
         doubts = [Doubt(Cause.HARNESS_ERROR, sentence), *doubts]
     summary = summary_of(
         runs,
         f"{passed}, but {missed}" if missed else f"{passed}.",
-        violated if wanting else crash,
+        f"{violated} {unstored}".rstrip() if wanting else unstored,
         doubts,
-        is_violated=bool(wanting or crash),
+        is_violated=bool(wanting or unstored),
         interrupted=interrupted,
     )
     return replace(
@@ -207,6 +226,31 @@ def _conclude(
         has_harness_error=bool(broken),
         has_missed_a_bound=bool(missed),
     )
+
+
+def _about_unlisted(unlisted: Mapping[str, Sequence[RunResult]]) -> str:
+    """Return sentences on the failures of which the store has no run, or "" if there are none."""
+    sentences = []
+    for name, runs in [*unlisted.items()][:MAX_LISTED_RUNS]:
+        first = runs[0]
+        why = first.not_stored or "the files could not be written, or were removed"
+        sentences.append(
+            f"{plural(sum(run.runs for run in runs), 'run')} of {first.system} showed {name}, and none is "
+            f"stored, because {why}. With seed {first.seed}: {first.reason}"
+        )
+    return " ".join(sentences)
+
+
+def _undone(found: Sequence[CampaignFinding], tests: Sequence[TestCounts]) -> Iterator[Undone]:
+    """Yield the replays, runs and repeats for which the campaign had no time."""
+    for shown in found:
+        if shown.night.is_postponed and shown.finding.state not in CLOSED:
+            yield Undone(what="replay", name=shown.finding.id, told=f"the replay of {shown.finding.id}")
+    for counts in tests:
+        if counts.too_few:
+            yield Undone(what="runs", name=counts.test.key, told=f"enough runs of {counts.title}")
+        if counts.unsettled:
+            yield Undone(what="outage", name=counts.test.key, told=f"settling an outage of {counts.title}")
 
 
 def _settling(run: RunResult, folder: Path) -> str:
@@ -237,15 +281,6 @@ def _systems(campaign: Campaign) -> list[dict[str, Any]]:
 def _undecided(bounds: Sequence[Mapping[str, Any]]) -> str:
     """Return a caveat for a passing verdict about the first undecided performance bound, or ""."""
     return next((f" The bound {bound['told']}" for bound in bounds if bound["state"] == "undecided"), "")
-
-
-def _barely_searched(tallies: Sequence[TestCounts]) -> str:
-    """Return a caveat for a passing verdict about the tests that had too few runs, or ""."""
-    if not tallies:
-        return ""
-    least = min(tallies, key=lambda test_counts: test_counts.outcomes.total())
-    which = "1 test was" if len(tallies) == 1 else f"{len(tallies):,} tests were"
-    return f" But {which} barely searched: {least.title} had {least.too_few}."
 
 
 def _counted(states: Mapping[str, int]) -> str:

@@ -8,10 +8,14 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from splitbrain.checkers.values import listed
+
 from ..conclusion.doubts import doubts_about_known_runs, doubts_about_recurring
 from ..faults.targets import split_aim
+from ..findings.scope import groups_of
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
+from ..report.text import plural
 from ..search.extent import too_few
 from ..search.tally import SearchResult
 from ..search.task import Task
@@ -27,10 +31,15 @@ from .triage import CampaignFinding, Subject, subject_of
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ..findings.configuration import Configuration
     from ..findings.known import Marks
+    from ..report.documents.campaign import Undone
     from .execute import Campaign
     from .plan import Test
 
+MAX_LISTED_RUNS = 5
+"""Maximum number of runs that could not be carried out and are listed individually."""
+MORE_TIME = "Give it more time or runs."
 OUTCOMES = ("valid", "invalid", "unknown", FAILED)
 
 
@@ -51,10 +60,26 @@ class TestCounts:
         self.real_runs: list[RunResult] = []
         self.known_runs = 0
         """How many of the test's runs failed only with known findings."""
+        self.known_faults: set[str] = set()
+        """The groups of faults that its known findings need."""
+        self.settings: Configuration | None = None
+        """The configuration of its runs, once one has ended."""
+        self.suspected: list[str] = []
+        """Why the marked seeds suggest a second bug behind a known finding."""
+        self.unsettled: set[int] = set()
+        """The seeds of its runs whose outages still wait for a repeat."""
+        self.broken = ""
+        """The error in splitbrain that first kept one of its runs from being carried out."""
+        self._alike: dict[tuple[str, ...], RunResult] = {}
 
     def add(self, run: RunResult) -> None:
         """Count a run."""
         self.search.add(run)
+        # A frequent bug fails millions of runs in a night, and the first of each kind can stand for the rest.
+        self.search.failing.clear()
+        if run.verdict == "invalid" and not run.causes:
+            self.search.findings[-1] = self._alike.setdefault(run.kinds, self.search.findings[-1])
+        self.settings = self.settings if run.settings is None else run.settings
         self.outcomes[run.verdict] += 1
         if not self.test.shares_machine:
             self.real_runs.append(run)
@@ -72,6 +97,7 @@ class TestCounts:
             "bugs": list(test.bugs),
             "settings": list(concealed_words(test.settings, by_name)),
             **({"workload_options": list(test.workload_options)} if test.workload_options else {}),
+            "key": test.key,
             "runs": self.outcomes.total(),
             **{outcome: self.outcomes[outcome] for outcome in OUTCOMES},
             **({"extent": extent.to_json(self.system)} if extent.sizes else {}),
@@ -100,13 +126,41 @@ class TestCounts:
 
     @property
     def too_few(self) -> str:
-        """A message if a simulated test had too few runs to mean much, and otherwise "".
+        """A phrase on the test's runs if they are too few for a pass, by the rules of `explore`, or else "".
 
-        A test that has found its seeded bug gets no message.
+        A test that has found its seeded bug or its weakness has had enough.
         """
         test = self.test
-        served = test.bugs and self.outcomes["invalid"]
-        return "" if not test.shares_machine or served else too_few(self.outcomes.total())
+        runs = self.outcomes.total()
+        if test.canary or (test.bugs and self.outcomes["invalid"]):
+            return ""
+        if test.shares_machine:
+            return too_few(runs)
+        if untested := self._untested_faults():
+            return f"{plural(runs, 'run')}, and none that passed had the fault {listed(untested, 'or')}"
+        return "" if runs else "no run"
+
+    def _untested_faults(self) -> list[str]:
+        """Return the faults of a search on real processes that took effect in no run which passed.
+
+        A known bug may fail every run with the fault that it needs, so such a run counts for that fault.
+        """
+        if not (self.test.is_searched and self.real_runs):
+            return []
+        tested: set[str] = set()
+        for run in self.real_runs:
+            faults = run.faults if run.tested is None else run.tested
+            tested.update(run.left_out)
+            if run.verdict == "valid":
+                tested.update(faults)
+            elif run.verdict == "invalid":
+                tested.update(fault for fault in faults if groups_of([fault]) & self.known_faults)
+        space = space_of(self.test)
+        return [
+            space.title(name)
+            for name, fault in space.faults.items()
+            if tested.isdisjoint((name, split_aim(name)[0], fault.name))
+        ]
 
     @property
     def is_set_up_wrongly(self) -> bool:
@@ -119,7 +173,7 @@ class TestCounts:
         test = self.test
         runs = self.outcomes.total()
         name = self.title
-        bugs = " and ".join(test.bugs)
+        defect = f"a bug ({' and '.join(test.bugs)}) planted in" if test.bugs else "a weakened"
         if self.real_runs and runs == self.outcomes[FAILED]:
             yield Doubt(Cause.NEVER_CAME_UP, f"{name} could not be run: {self.real_runs[0].reason}")
             return
@@ -127,19 +181,21 @@ class TestCounts:
             if not self.outcomes["invalid"]:
                 yield Doubt(
                     Cause.TESTED_TOO_LITTLE,
-                    f"The canary, a bug ({bugs}) planted in {name} to test the campaign, was not detected "
-                    f"in {runs} runs, so this campaign may have missed real bugs too.",
+                    f"The canary, {defect} {name} to test the campaign, was not detected in "
+                    f"{plural(runs, 'run')}, so this campaign may have missed real bugs too.",
                 )
             return
         if not runs:
             yield Doubt(
                 Cause.TESTED_TOO_LITTLE,
-                f"{name} was not run at all: the campaign ended before its turn. Give it more time or runs.",
+                f"{name} was not run at all: the campaign ended before its turn. {MORE_TIME}",
             )
             return
         too_few_left = () if test.bugs else doubts_about_known_runs(self.known_runs, self.outcomes["valid"])
         for doubt in (*conclude_search(self.search, may_be_short=True).doubts, *too_few_left):
             yield Doubt(doubt.cause, f"{name}: {doubt.sentence}")
+        if few := self.too_few:
+            yield Doubt(Cause.TESTED_TOO_LITTLE, f"{name} had {few}. {MORE_TIME}")
 
 
 class Totals:
@@ -150,9 +206,14 @@ class Totals:
         self.coverage: dict[tuple[str, str, str, str], Counter[str]] = defaultdict(Counter)
         """The verdicts by system, backend, workload and fault."""
         self.ran: Counter[Subject] = Counter()
-        self.failing: list[RunResult] = []
+        self.failed_runs = 0
+        self._stored: list[RunResult] = []
+        self._unstored: dict[tuple[object, ...], RunResult] = {}
         self.broken: list[RunResult] = []
-        """The runs that could not be carried out because of an error in splitbrain."""
+        """The first runs that could not be carried out because of an error in splitbrain."""
+        self.broken_runs = 0
+        self.undone: list[Undone] = []
+        """The shrinking that was left to the next night. The rest of what is undone follows from the runs."""
         self.seconds = 0.0
 
     @staticmethod
@@ -164,25 +225,44 @@ class Totals:
         return totals
 
     @property
+    def failing(self) -> list[RunResult]:
+        """The runs with a finding. One simulated run that was not stored stands for all `runs` like it."""
+        return [*self._stored, *self._unstored.values()]
+
+    @property
     def real_runs(self) -> list[RunResult]:
         return [run for counts in self.tests for run in counts.real_runs]
 
     def add(self, run: RunResult) -> None:
         """Count a run."""
+        counts = self.tests[run.number % len(self.tests)]
+        counts.unsettled.discard(run.seed)
+        if run.follow_up and run.verdict == "unknown":
+            counts.unsettled.add(run.seed)
         if run.plan is not None:  # a night has thousands of plans, and they are large
             run = replace(run, plan=None, command=(), follow_up=None)
-        counts = self.tests[run.number % len(self.tests)]
         counts.add(run)
         self.seconds += run.seconds if run.machine_seconds is None else run.machine_seconds
         # A cluster that never came up is the user's mistake or the system's outage: a reason for UNKNOWN.
         if run.verdict == FAILED and Cause.NEVER_CAME_UP not in run.causes:
-            self.broken.append(run)
+            self.broken_runs += 1
+            counts.broken = counts.broken or run.reason
+            self.broken = [*self.broken, run][:MAX_LISTED_RUNS]
         if not counts.test.canary:
             self.ran[subject_of(run)] += 1
             for fault in run.faults or ("none",):
                 self.coverage[run.system, run.backend, run.workload, fault][run.verdict] += 1
             if run.findings:
-                self.failing.append(run)
+                self._add_failure(run, counts.test)
+
+    def _add_failure(self, run: RunResult, test: Test) -> None:
+        self.failed_runs += 1
+        if run.where or not test.shares_machine:
+            self._stored.append(run)
+            return
+        key = (run.number % len(self.tests), run.findings, run.kinds, run.not_stored)
+        first = self._unstored.get(key)
+        self._unstored[key] = replace(first, runs=first.runs + run.runs) if first else run
 
     @property
     def recurring_outages(self) -> list[RunResult]:
@@ -214,8 +294,15 @@ class Totals:
 
     def count_known_runs(self, found: Sequence[CampaignFinding]) -> None:
         """Count for each test the runs that failed only for known findings."""
-        known = {number for shown in found if shown.finding.state == "known" for number in shown.numbers}
-        covered = known.difference(*(shown.numbers for shown in found if shown.is_wanting))
-        by_test = Counter(number % len(self.tests) for number in covered)
+        known = [shown for shown in found if shown.finding.state == "known"]
+        covered = {number: runs for shown in known for number, runs in shown.numbers.items()}
+        for shown in found:
+            if shown.is_wanting:
+                covered = {number: runs for number, runs in covered.items() if number not in shown.numbers}
         for place, counts in enumerate(self.tests):
-            counts.known_runs = by_test[place]
+            counts.known_runs = sum(
+                runs for number, runs in covered.items() if number % len(self.tests) == place
+            )
+            scopes = (shown.finding.scope for shown in known if shown.runs_in(place, len(self.tests)))
+            needs = (need for scope in scopes if scope for need in scope.needs or ())
+            counts.known_faults = set(chain(*needs))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import contextmanager
 from datetime import UTC, datetime
 from functools import cache
 from time import monotonic
@@ -13,11 +14,11 @@ import click
 from ..campaign.absent_hosts import HOST_WAIT_SECONDS
 from ..campaign.cluster import RECONNECT_SECONDS
 from ..campaign.dry_run import outline_of
-from ..campaign.execute import conduct, open_campaign
+from ..campaign.execute import conduct, no_room, open_campaign
 from ..campaign.real import Searches
 from ..campaign.results import finish
 from ..campaign.totals import Totals
-from ..errors import VALID
+from ..errors import VALID, UndecidedError, UsageError, is_disk_refusal
 from ..plugins import registry
 from ..report.campaign import CampaignLine, render_campaign, render_dry_run
 from ..support.workers import cores
@@ -28,10 +29,21 @@ from .run_flags import install_option
 from .which_code import say_if_no_revision
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
     from ..campaign.schedule import Schedule
     from ..store.run_journals import RunResult
+
+
+@contextmanager
+def _full_disk_is_undecided() -> Iterator[None]:
+    try:
+        yield
+    except (UsageError, OSError) as error:
+        if not is_disk_refusal(error):
+            raise
+        raise UndecidedError(no_room(error)) from error
 
 
 @click.command()
@@ -89,10 +101,12 @@ def campaign(
         system = ["raft", "kv"]
 
     It first replays the open findings of earlier nights, and reports each as still failing or gone.
+    `hours` bounds all of it, with the replays, the shrinking and the report.
 
     If it is interrupted or killed, the same command resumes it. The results are in STORE/campaigns, as text,
     JSON, JUnit XML and a page. Exit code 1 means an unexpected finding. docs/ci.md describes the file.
     """  # noqa: D301  click takes the character itself for "don't wrap"
+    begun = monotonic()
     opened = open_campaign(plan, store, datetime.now(UTC))
     if dry_run:
         outline = outline_of(opened)
@@ -104,15 +118,17 @@ def campaign(
         click.echo(opened.remark, err=True)
     click.echo(f"{'Resuming' if opened.goes_on else 'Starting'} {opened.folder}", err=True)
     totals = Totals(opened)
-    with CampaignLine() as line:
-        begun = monotonic()
+    with CampaignLine() as line, _full_disk_is_undecided():
+        runs_began = monotonic()
         before = 0
 
         def progress(schedule: Schedule, run: RunResult | None) -> None:
-            nonlocal before
-            before = schedule.runs if run is None else before
-            failures = len(totals.failing)
-            seconds = monotonic() - begun
+            nonlocal before, runs_began
+            if run is None:
+                before = schedule.runs
+                runs_began = monotonic()
+            failures = totals.failed_runs
+            seconds = monotonic() - runs_began
             left = schedule.seconds_left
             line.campaign(runs=schedule.runs, seconds=seconds, before=before, failures=failures, left=left)
 
@@ -126,6 +142,8 @@ def campaign(
             cluster_wait=cluster_wait,
             host_wait=host_wait,
             tell=line.tell,
+            shrink=shrink_finding,
+            begun=begun,
         )
     summary = finish(
         opened,

@@ -127,7 +127,9 @@ def _is_known(verdict: Verdict, prepared: Prepared, store: Path) -> bool:
 
     marks = Marks.of_store(store)
     violations = verdict.to_json()["violations"]
-    findings = marks.findings_in(prepared.resolved.system.name, violations, prepared.spec.faults)
+    findings = marks.findings_in(
+        prepared.resolved.system.name, violations, prepared.spec.faults, prepared.configuration
+    )
     return all(marks.is_known(finding.id, finding.former_ids) for finding in findings)
 
 

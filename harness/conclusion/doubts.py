@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ..findings.outages import outage_id
+from ..findings.outages import outage_id_of
 from ..judging.rules.attempts import missing_beyond_chance
 from ..judging.rules.objections import Doubt
 from ..store.run_journals import MANY_RECURRENCES
@@ -158,7 +158,7 @@ def _as_findings(outages: Sequence[RunResult]) -> str:
     It has a leading space. The result is "" unless one of their runs is stored, since only a stored run makes
     a finding.
     """
-    names = sorted({outage_id(run.system) for run in outages if run.where})
+    names = sorted({outage_id_of(run) for run in outages if run.where})
     if not names:
         return ""
     return f" `splitbrain findings` lists such outages as {' and '.join(names)}."

@@ -61,14 +61,15 @@ def record_doubt(store: Path, verdict: Verdict) -> None:
         record_conclusion(store, {"valid": False, "doubts": [sentence]})
 
 
-def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary:
+def conclude_again(store: Path, shown: Sequence[Finding], since: str, others: Sequence[str] = ()) -> Summary:
     """Judge the commands that have failed `since` a time again, without counting known findings.
 
     `shown` are the findings that have occurred since then. A command with a single run passes if its finding
-    is known, unless the run would be UNKNOWN even without its violation.
+    is known, unless the run would be UNKNOWN even without its violation. `others` are further reasons for
+    UNKNOWN.
     """
     conclusions = [conclusion for conclusion in _read(store / CONCLUSIONS) if conclusion.ended >= since]
-    doubts: list[Doubt] = []
+    doubts = [Doubt(Cause.NOT_DECIDED, sentence) for sentence in others]
     for conclusion in conclusions:
         doubts += (Doubt(Cause.TESTED_TOO_LITTLE, sentence) for sentence in conclusion.doubts)
         doubts += doubts_about_known_runs(conclusion.invalid_runs, conclusion.valid_runs)

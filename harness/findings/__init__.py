@@ -3,7 +3,8 @@
 Failures are not clustered by similar traces, because each new run could then regroup old findings, and no ID
 would be stable. The findings of real servers are also told apart by the faults that they need. Simulated
 findings are not, since that would more often split one bug than separate two. A known finding covers only
-failures with its symptom, in runs with the faults that it needs (`scope.py`).
+failures with its symptom, in runs with the faults that it needs and with the settings that it was seen with
+(`scope.py`, `configuration.py`).
 
 A run of real servers can have several distinct violations. Each is a finding, and the verdict opens with the
 one that happened first. During a search, a frequent bug would then head every verdict and hide the rare ones.
@@ -28,6 +29,9 @@ The fields of a line in `STORE/findings/nights.jsonl` (`nights.py`), besides its
     tries, reason  how many runs its replay took, and what they showed
     showed, where  the findings of a replay that failed, and its run within the store
     runs, of       how many of the campaign's own runs showed it
+    rates          the same for each test, with which later nights are compared unless it `is_doubted`
+    is_postponed   its replay was left to the next night
+    circumstances  the settings and faults of each run with an unproved outage
 
 Unproved outages that recur are recorded only by such lines (`outages.py`).
 """

@@ -52,6 +52,8 @@ MTIME_SETTLE_NS = 2_000_000_000
 File times are coarse, so the folder could change again without getting a new time.
 """
 
+SEARCHED = ("reason", "path", "heading", "bugs", "failures", "settings", "workload", "backend")
+"""The columns of a run in which a search looks for words. `failures` has the IDs of its findings."""
 SORT = ("system", "bugs", "verdict", "fault", "moment")
 """The columns by which the table `totals` counts runs. Its rows with the fault "" count all runs."""
 
@@ -80,12 +82,13 @@ CREATE TABLE runs (
     nodes INTEGER,
     clients INTEGER, seed, bugs TEXT, verdict TEXT, kinds TEXT, reason TEXT, operations INTEGER,
     bytes INTEGER, revision TEXT, finding TEXT, cause TEXT, shape TEXT, sentence TEXT, other_findings TEXT,
-    title TEXT, title_rank INTEGER, heading TEXT, failures TEXT, is_replay INTEGER DEFAULT 0,
+    title TEXT, title_rank INTEGER, heading TEXT, failures TEXT, is_replay INTEGER DEFAULT 0, settings TEXT,
     {", ".join(f"{name} REAL" for name in MEASURED)}
 );
 CREATE INDEX by_start ON runs (started);
 CREATE INDEX by_verdict ON runs (verdict, system, started);
 CREATE INDEX by_system ON runs (system, started);
+CREATE INDEX by_settings ON runs (system, settings, is_replay, bugs, verdict);
 CREATE INDEX by_seed ON runs (seed);
 CREATE INDEX replays ON runs (system, bugs) WHERE is_replay;
 CREATE INDEX undecided ON runs (path) WHERE operations IS NULL;
@@ -120,7 +123,7 @@ class Query:
     since: str | None = None
     """The earliest start, as ISO 8601 in UTC."""
     text: str | None = None
-    """Words that all occur in the run's path or in the reason of its verdict."""
+    """Words that each occur in one of the run's `SEARCHED` columns."""
 
     def words(self) -> dict[str, str]:
         """Return the fields that are set."""
@@ -152,9 +155,9 @@ class Query:
             parts.append("started >= ?")
             values.append(self.since)
         for word in sorted((self.text or "").split(), key=len, reverse=True):  # long words are rare
-            parts.append("(reason LIKE ? ESCAPE '\\' OR path LIKE ? ESCAPE '\\')")
+            parts.append("(" + " OR ".join(f"{column} LIKE ? ESCAPE '\\'" for column in SEARCHED) + ")")
             escaped = word.replace("\\", "\\\\").replace("%", "\\%").replace("_", "\\_")
-            values += [f"%{escaped}%"] * 2
+            values += [f"%{escaped}%"] * len(SEARCHED)
         return " AND ".join(parts), values
 
 

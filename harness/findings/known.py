@@ -4,7 +4,8 @@ Searches ask this of each failing run, and the catalog of each stored one, so th
 
 A mark (a `Remark`) is the user's entry for one finding in `findings.toml`: known until some day, fixed, or
 the same as another. A known finding covers only the failures within its scope: those with its symptom, in
-runs with the faults that it needs. IDs grow at their end as more is known about a failure:
+runs with the faults that it needs and the settings that it was seen with. IDs grow at their end as more is
+known about a failure:
 
     db-lin-3f9a2c                   the symptom
     db-lin-3f9a2c-81be              a real server's failure, with a digest of its details
@@ -26,12 +27,15 @@ from .fingerprint import UNDER, all_fingerprints, broader_ids
 from .fixes import nights_of_this_branch
 from .marks import Remark, read_remarks
 from .nights import last_gone_of_each
+from .outages import outage_id
 from .scope import Failure, Scope, groups_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
     from pathlib import Path
 
+    from ..store.run_journals import RunResult
+    from .configuration import Configuration
     from .fingerprint import Fingerprint
     from .nights import Night
 
@@ -89,12 +93,12 @@ class Marks:
         return not mark.fixed_by and mark.known_until is not None and self.today <= mark.known_until
 
     def scope_of(self, finding: str) -> Scope | None:
-        """Return which symptoms and faults a known finding covers, or None if that is undetermined."""
+        """Return which symptoms, faults and settings a known finding covers, or None if that is not known."""
         # A mark that holds for a longer ID brings its scope along.
         for name in (finding, *broader_ids(finding)):
             remark = self.remarks.get(name, Remark())
-            if remark.needs is not None:
-                return Scope(remark.symptoms, remark.needs, remark.consequences)
+            if remark.needs is not None or remark.settings is not None:
+                return Scope(remark.symptoms, remark.needs, remark.consequences, remark.settings)
             if remark.says_more_than_scope:
                 break
         return None
@@ -124,26 +128,38 @@ class Marks:
         ]
 
     def findings_in(
-        self, system: str, violations: Sequence[Mapping[str, Any]], faults: Collection[str]
+        self,
+        system: str,
+        violations: Sequence[Mapping[str, Any]],
+        faults: Collection[str],
+        settings: Configuration | None,
     ) -> list[Fingerprint]:
-        """Return the findings of a run with these violations and faults.
+        """Return the findings of a run with these violations and faults, and this configuration.
 
         The run fails its test unless each of them is known.
         """
         found = all_fingerprints(system, violations)
-        names = self.findings_of([fingerprint.failure(faults) for fingerprint in found])
+        names = self.findings_of([fingerprint.failure(faults, settings) for fingerprint in found])
         distinct: dict[str, Fingerprint] = {}
         for fingerprint, name in zip(found, names, strict=True):
             distinct.setdefault(name, _rename(fingerprint, name))
         return list(distinct.values())
 
-    def applied_to(self, fingerprint: Fingerprint, faults: Iterable[str]) -> Fingerprint:
+    def applied_to(
+        self, fingerprint: Fingerprint, faults: Iterable[str], settings: Configuration | None
+    ) -> Fingerprint:
         """Return `fingerprint` with its ID replaced by the one that `finding_of` assigns to the failure.
 
         The ID changes if the failure belongs to a shrunk finding, or differs from the known finding that it
-        resembles. `faults` are the faults of the failure's run.
+        resembles. `faults` and `settings` are those of the failure's run.
         """
-        return _rename(fingerprint, self.finding_of(fingerprint.failure(faults)))
+        return _rename(fingerprint, self.finding_of(fingerprint.failure(faults, settings)))
+
+    def with_outage_named(self, run: RunResult) -> RunResult:
+        """Return a run with the ID that an unproved outage of it has, if a mark makes that a longer one."""
+        usual = outage_id(run.system)
+        finding = self.finding_of(Failure(usual, "", run.faults, settings=run.settings))
+        return run if finding == usual else structs.replace(run, outage=finding)
 
     def _shrunk_finding(self, failure: Failure) -> str | None:
         """Return the ID of an already shrunk finding to which a new failure belongs, or None.

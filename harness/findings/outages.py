@@ -4,8 +4,9 @@ An outage is unproved if the system did not serve, but the run could not show th
 campaign or a search has one such outage, it only mentions it. If it has two, it can't pass. It then records
 this finding in the store's log of findings, `nights.jsonl`.
 
-The finding has no violation, so it is neither replayed nor shrunk. Nothing tells two such outages apart, so a
-system has only one such finding.
+The finding has no violation, so it is neither replayed nor shrunk. Little tells two such outages apart, so a
+system has one such finding. Once that is known, an outage with other settings, or without any of the faults
+that those runs had, is a finding of its own.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from ..support.finding_ids import slug, symptom_digest
 from .nights import Night, read_nights, record_nights
+from .scope import Scope, groups_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -30,9 +32,25 @@ def outage_id(system: str) -> str:
     return f"{slug(system)}-outage-{symptom_digest(system, KIND, '')}"
 
 
+def outage_id_of(run: RunResult) -> str:
+    """Return the ID of the finding to which an unproved outage of this run belongs."""
+    return run.outage or outage_id(run.system)
+
+
+def scope_of_outages(nights: Iterable[Night]) -> Scope | None:
+    """Return what a mark on recorded outages covers, or None if an earlier release recorded any of them."""
+    recorded = [night.circumstances for night in nights]
+    if not recorded or not all(recorded):
+        return None
+    faults = [groups_of(faults) for of_night in recorded for _, faults in of_night]
+    settings = {settings for of_night in recorded for settings, _ in of_night}
+    needs = (tuple(sorted(frozenset.union(*faults))),) if all(faults) else ()
+    return Scope((), needs, (), tuple(sorted(settings)))
+
+
 def is_outage_id(finding: str) -> bool:
     """Return whether an ID is that of a system's unproved outages, as `outage_id` makes it."""
-    return re.fullmatch(r".+-outage-[0-9a-f]{6}", finding) is not None
+    return re.fullmatch(r".+-outage-[0-9a-f]{6}(-with.+)?", finding) is not None
 
 
 def record_outages(store: Path, outages: Iterable[RunResult], campaign: str = "") -> None:
@@ -42,7 +60,7 @@ def record_outages(store: Path, outages: Iterable[RunResult], campaign: str = ""
     """
     by_finding: dict[str, list[RunResult]] = {}
     for run in outages:
-        by_finding.setdefault(outage_id(run.system), []).append(run)
+        by_finding.setdefault(outage_id_of(run), []).append(run)
     if not by_finding:
         return
     earlier = {night.finding for night in read_nights(store) if not campaign or night.campaign != campaign}
@@ -59,6 +77,7 @@ def record_outages(store: Path, outages: Iterable[RunResult], campaign: str = ""
                 reason=example.doubt or example.reason,
                 where=example.where,
                 runs=len(runs),
+                circumstances=tuple(sorted({(run.settings or (), run.faults) for run in runs})),
             )
         )
     record_nights(store, nights)

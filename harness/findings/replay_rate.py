@@ -74,14 +74,16 @@ class ReplayRate(NamedTuple):
         return max(0, replays - self.replays - self.passes)
 
 
-def rate_of(nights: Iterable[Night], plan: str, last_failure: str = "") -> ReplayRate:
+def rate_of(
+    nights: Iterable[Night], plan: str, last_failure: str = "", shrunk: ReplayRate | None = None
+) -> ReplayRate:
     """Return how often the replays of one stored run have shown a finding, and how many passed since.
 
     `plan` identifies that run. Only the `nights` after the finding was last recorded as gone are counted.
     Passes from before the time `last_failure` don't count as passes in a row. Earlier releases recorded no
-    `plan`, so their replays are not counted.
+    `plan`, so their replays are not counted. `shrunk` is the rate that `shrink` has measured for that run.
     """
-    rate = ReplayRate()
+    rate = shrunk or ReplayRate()
     for night in nights:
         if night.change == "gone":
             rate = ReplayRate()

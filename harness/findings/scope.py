@@ -1,4 +1,4 @@
-"""The scope of a known finding: the symptoms and the faults of the bug that the user has accepted.
+"""The scope of a known finding: the symptoms, faults and settings of the bug that the user has accepted.
 
 A known finding covers a failure, which then doesn't fail a test. Failures are grouped coarsely, so that one
 bug seldom has two findings. What is covered has to be narrower, or else a lost write after a kill would cover
@@ -7,6 +7,7 @@ every other lost write. A failure outside the scope is a finding of its own:
     mydb-lin-3f9a2c                         known: it needs a kill
     mydb-lin-3f9a2c-without-kill            the same symptom, in a run that had no kill
     mydb-lin-3f9a2c-with-unwritten-value    another symptom
+    mydb-lin-3f9a2c-with-reads-strict       the same symptom, with settings that it was not accepted for
 
 One fault can often take the place of another. A power cut also kills, and a lossy link also keeps messages
 from a node. So a bug needs a group of faults, which is named after its plainest member. A fault
@@ -20,12 +21,13 @@ from __future__ import annotations
 
 from functools import cache
 from pkgutil import resolve_name
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from splitbrain.checkers.values import listed
 
 from ..plugins import registry
 from ..support.finding_ids import slug
+from .configuration import Configuration, as_part_of_id, in_words
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -37,6 +39,10 @@ _FAULTS_OF_ADAPTERS = {
     "upgrade": "splitbrain.servers.faults.upgrade:Upgrade",
 }
 """Where to import the faults from that are not in the registry, since only server adapters have them."""
+
+ANY: Final = "any"
+Settings = tuple[Configuration, ...] | Literal["any"] | None
+"""The configurations that a mark covers. None covers all, like `ANY`, but is not the user's decision."""
 
 Need = tuple[str, ...]
 """A requirement of a bug: the run must have a fault from at least one of these groups of similar faults."""
@@ -75,6 +81,8 @@ class Failure(NamedTuple):
     """The faults that can have caused the violation."""
     may_follow: bool = False
     """Whether the violation may be a mere consequence of the first one in its run's verdict."""
+    settings: Configuration | None = None
+    """The configuration of its run. It is None for a run of an earlier release, which any mark may cover."""
 
     @property
     def as_consequence(self) -> str:
@@ -90,9 +98,15 @@ class Scope(NamedTuple):
     """
 
     symptoms: tuple[str, ...] = ()
-    needs: tuple[Need, ...] = ()
+    needs: tuple[Need, ...] | None = None
+    """None if not yet found out."""
     consequences: tuple[str, ...] | None = None
     """The IDs of further violations that the finding covers in its runs. None if not yet found out."""
+    settings: Settings = None
+
+    def covers(self, settings: Configuration | None) -> bool:
+        """Return whether the known finding was accepted for a configuration."""
+        return settings is None or not isinstance(self.settings, tuple) or settings in self.settings
 
     def explains(self, other: Failure) -> bool:
         """Return whether `other`, a further violation in a run with this known finding, is covered too.
@@ -107,17 +121,32 @@ class Scope(NamedTuple):
 
         The suffix says how the failure differs, as in "-without-kill" or "-with-unwritten-value".
         """
+        if not self.covers(failure.settings):
+            return WITH + as_part_of_id(failure.settings or ())
         if self.symptoms and failure.symptom and failure.symptom not in self.symptoms:
             return f"{WITH}{failure.symptom}"
         groups = groups_of(failure.faults).union(failure.faults)  # a user's `needs` may name any fault
-        lacking = next(filter(groups.isdisjoint, self.needs), None)
+        lacking = next(filter(groups.isdisjoint, self.needs or ()), None)
         return f"{WITHOUT}{'-or-'.join(map(slug, lacking))}" if lacking else ""
 
     @property
     def sentence(self) -> str:
         """A sentence that tells the user in which runs a known finding with this scope covers its symptom."""
         also = f" In those runs, the same goes for {listed(self.consequences)}." if self.consequences else ""
-        if not self.needs:
-            return f"No fault was shown to be needed, so this symptom is covered in every run.{also}"
-        needs = ", and ".join(f"a fault like {listed(need, 'or')}" for need in self.needs)
-        return f"This symptom is covered only in runs with {needs}.{also}"
+        if self.needs:
+            needs = ", and ".join(f"a fault like {listed(need, 'or')}" for need in self.needs)
+            faults = f"This symptom is covered only in runs with {needs}.{also}"
+        elif self.needs is None:
+            faults = "The next search that has its runs finds out which faults the bug needs."
+        else:
+            faults = f"No fault was shown to be needed, so this symptom is covered under any fault.{also}"
+        if self.settings is None and self.needs is None:
+            return faults
+        return f"{faults} The mark holds {self.settings_in_words}."
+
+    @property
+    def settings_in_words(self) -> str:
+        """The configurations that are covered, as in "only with reads=stale"."""
+        if not isinstance(self.settings, tuple):
+            return "with any settings"
+        return "only " + ", or ".join(f"with {in_words(settings)}" for settings in self.settings)

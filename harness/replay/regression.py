@@ -23,8 +23,9 @@ from __future__ import annotations
 
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
+from math import inf
 from random import Random
-from time import process_time
+from time import monotonic, process_time
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from msgspec import structs
@@ -164,12 +165,16 @@ class _Tried(NamedTuple):
 
 
 def retest(
-    replayed: Replay, *, bugs: Sequence[str] | None = None, seconds: float | None = None
+    replayed: Replay,
+    *,
+    bugs: Sequence[str] | None = None,
+    seconds: float | None = None,
+    deadline: float = inf,
 ) -> Regression:
     """Run a replay file again to tell whether its failure is gone.
 
     If the run passes but went differently than recorded, it may have passed by luck, so similar runs are
-    tried too.
+    tried too, but none after the monotonic time `deadline`.
 
     Raises:
         UsageError: it does not fit the code any more; the sentence says what differs.
@@ -186,7 +191,7 @@ def retest(
         if first.assessment.kinds:
             return Regression("reproduced", first)
     search = _Search(replayed, first)
-    while search.runs < MAX_RUNS and not search.has_enough:
+    while search.runs < MAX_RUNS and not search.has_enough and monotonic() < deadline:
         on_its_way = not search.is_gone and 8 * search.reached > search.runs
         if process_time() - began > (
             seconds or DEFAULT_CPU_SECONDS * (EXTRA_TIME_FACTOR if on_its_way else 1)

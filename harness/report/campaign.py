@@ -35,14 +35,15 @@ from .junit import JunitCase, Suite, render_suites
 from .progress import LiveLine
 from .tested import not_tested_in_words
 from .text import GAP, plural, printable, render_table, terminal_width, wrap
-from .verdict import command_line, headline, indented, joined
+from .verdict import command_line, headline, joined
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
 MAX_FINDINGS, MAX_BRIEF_FINDINGS = 10, 3
 """Findings in the text, with and without `verbose`. The others are counted, and the page has them all."""
 MAX_BRIEF_LIMITS = 3
+MAX_BRIEF_TESTS = 20
 NEAR_A_KNOWN_FINDING = "It resembles a known finding, but differs from it as the end of its ID says."
 MINUTE, HOUR = 60, 3600
 _PASSED = ""
@@ -58,7 +59,7 @@ class CampaignLine(LiveLine):
         `before` of the `runs` were made before this process resumed the campaign. `left` is in seconds.
         """
         if not runs:
-            self.say("running the canary, a seeded bug that must be detected", seconds)
+            self.say("running the canary, a defect that must be detected", seconds)
             return
         rate = (runs - before) / seconds if seconds else 0.0
         speed = f"{rate:.1f} runs/s" if rate >= 1 else f"{rate * MINUTE:.1f} runs/min"
@@ -86,7 +87,7 @@ def render_campaign(
     verbose: bool = False,
     colour: bool | None = None,
 ) -> str:
-    """Return a campaign's summary as text: its verdict, its findings, caveats, and commands to run next.
+    """Return a campaign's summary as text: the verdicts, the findings, caveats, and commands to run next.
 
     `verbose` adds the expected findings, the bounds that were kept, and the runs of each test and fault.
     """
@@ -105,12 +106,57 @@ def render_campaign(
     for sentence in _limits(summary, verbose=verbose):
         tested += wrap(sentence, width - len(GAP), rest=GAP)
     head = headline(summary, width, colour=colour)
-    sections = [head, *evidence, tested] if evidence else [[*head, *indented(tested)]]
+    sections = [head, _verdicts(summary.tests, width, verbose=verbose), *evidence, tested]
     if verbose:
         rows = [_table_row(test) for test in [*summary.tests, *summary.canaries]]
         sections.append([render_table(rows, list(rows[0]), width=width)])
         sections.append(wrap(f"Runs under each fault: {_by_fault(summary.coverage)}.", width, rest=GAP))
     return joined([*sections, _next_commands(summary, shown)])
+
+
+def _verdicts(tests: Sequence[CountedTest], width: int, *, verbose: bool) -> list[str]:
+    """Return a line for each test, with its verdict and its runs. Of very many, the last are counted."""
+    ordered = worst_first(test for test in tests if test.verdict)
+    listed = ordered if verbose else ordered[:MAX_BRIEF_TESTS]
+    lines = [
+        line
+        for test in listed
+        for line in wrap(
+            f"{what(test)}: {runs_in_words(test)}", width, f"{GAP}{test.verdict.upper():<7}{GAP}"
+        )
+    ]
+    if rest := Counter(test.verdict.upper() for test in ordered[len(listed) :]):
+        counted = ", ".join(f"{count:,} {verdict}" for verdict, count in rest.items())
+        lines.append(f"{GAP}The report has {plural(rest.total(), 'more test')}: {counted}.")
+    return lines
+
+
+def worst_first(tests: Iterable[CountedTest]) -> list[CountedTest]:
+    """Return the tests that are INVALID, then those that are UNKNOWN, and then the others."""
+    return sorted(tests, key=lambda test: (test.verdict != "invalid", test.verdict != "unknown"))
+
+
+def runs_in_words(test: CountedTest) -> str:
+    """Count a test's runs, as in "120 runs, 3 failed for known findings"."""
+    counts = {
+        "failed": test.invalid - test.excused,
+        "failed for known findings": test.excused,
+        "undecided": test.unknown,
+        "could not be made": test.failed,
+    }
+    parts = [
+        plural(test.runs, "run"),
+        *(f"{count:,} {words}" for words, count in counts.items() if count > 0),
+    ]
+    return ", ".join([*parts, *["too few for a pass"] * bool(test.too_few and test.verdict != "invalid")])
+
+
+def about_undone(summary: CampaignSummary) -> str:
+    """Return a sentence that names what a campaign left to the next one, or ""."""
+    told = [undone.told for undone in summary.undone]
+    if len(told) > MAX_FINDINGS:
+        told[MAX_FINDINGS:] = [f"{len(told) - MAX_FINDINGS:,} more"]
+    return f"Left undone, and first in the next campaign: {'; '.join(told)}." if told else ""
 
 
 def _earlier_finding(finding: SummarisedFinding, width: int) -> list[str]:
@@ -139,6 +185,8 @@ def _limits(summary: CampaignSummary, *, verbose: bool) -> Iterator[str]:
     faults = {coverage.fault for coverage in summary.coverage} - {"none"}
     under = f"under {plural(len(faults), 'kind')} of fault" if faults else "without faults"
     yield f"Made {plural(summary.runs, 'run')} of {plural(len(summary.tests), 'test')}, {under}."
+    if undone := about_undone(summary):
+        yield undone
     if share := summary.under_faults:
         yield f"Real runs spent {100 * share:.0f} % of their time under faults."
     if canaries := summary.canaries:
@@ -215,22 +263,19 @@ def covered(coverage: Sequence[RunsUnderFault]) -> tuple[list[str], list[dict[st
 def render_campaign_junit(summary: CampaignSummary | Json) -> str:
     """Return a test case for each test, canary, finding and bound, and the coverage as properties.
 
-    Unexpected findings are failures, expected ones are skipped, and doubts are errors. CI follows a case by
+    Unexpected findings are failures, as are the tests that showed them. Expected ones are skipped, and doubts
+    are errors. CI follows a case by
     its name and that of its suite, so neither has a time, a count or a seed in it.
     """
     summary = typed(CampaignSummary, summary)
-    cases = [*map(_finding_case, summary.findings), *_test_cases(summary), *_soundness_cases(summary)]
+    cases = [*_test_cases(summary), *map(_finding_case, summary.findings), *_soundness_cases(summary)]
     properties: list[tuple[str, object]] = [("campaign", summary.campaign)]
     for counted in summary.coverage:
         label = f"runs of {counted.system} on {counted.on}, {counted.workload}, under {counted.fault}"
         properties.append((label, counted.runs))
-    properties += [(what(test), _runs_in_words(test)) for test in summary.tests]
+    properties += [(what(test), runs_in_words(test)) for test in summary.tests]
     name = Path(summary.plan).stem
     return render_suites(Suite(name, _number_duplicates(cases), summary.seconds, properties))
-
-
-def _runs_in_words(test: CountedTest) -> str:
-    return plural(test.runs, "run") + (", barely searched" if test.too_few else "")
 
 
 def _number_duplicates(cases: Sequence[JunitCase]) -> list[JunitCase]:
@@ -259,7 +304,10 @@ def _finding_case(finding: SummarisedFinding) -> JunitCase:
 
 
 def _test_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
-    """Yield a JUnit test case for each canary, performance bound and test of a campaign."""
+    """Yield a JUnit test case for each test, canary and performance bound of a campaign."""
+    for test in summary.tests:
+        outcome = {"invalid": "failure", "unknown": "error"}.get(test.verdict, _PASSED)
+        yield JunitCase("tests", what(test), outcome, f"{runs_in_words(test)}. {test.reason}")
     for canary in summary.canaries:
         outcome = _PASSED if canary.convicted else "failure"
         message = "The bug that was planted to test the campaign was not detected."
@@ -267,8 +315,6 @@ def _test_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
     for bound in summary.bounds:
         outcome = {"missed": "failure", "undecided": "skipped", "kept": _PASSED}[bound.state]
         yield JunitCase("bounds", f"{bound.test}: {bound.bound}", outcome, bound.told)
-    for test in summary.tests:
-        yield JunitCase("tests", what(test), _PASSED if test.runs else "skipped", "This test was not run.")
 
 
 def _soundness_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
@@ -290,7 +336,8 @@ def what(test: DescribedTest) -> str:
     bugs = f" with {' and '.join(test.bugs)}" if test.bugs else ""
     workload = f", {test.workload}" if test.workload else ""
     canary = "canary: " if test.convicted is not None else ""
-    settings = f" ({', '.join(test.settings)})" if test.settings else ""
+    chosen = (*test.settings, *test.workload_options)
+    settings = f" ({', '.join(chosen)})" if chosen else ""
     return f"{canary}{test.system}{settings}{bugs} on {test.on}{workload}{under}"
 
 
@@ -303,6 +350,8 @@ def _finding(finding: SummarisedFinding, width: int, *, with_story: bool) -> lis
     resembles_known_finding = WITH in finding.id or WITHOUT in finding.id
     if resembles_known_finding:
         lines += wrap(NEAR_A_KNOWN_FINDING, width, "    ")
+    if finding.told_settings:
+        lines += wrap(finding.told_settings, width, "    ")
     if with_story and finding.brief:
         lines += [f"    {line}".rstrip() for line in finding.brief.splitlines()]
     else:

@@ -1,17 +1,29 @@
 """A campaign's summary as a self-contained HTML page without scripts.
 
-It begins with what has changed since the night before, and folds what a reader seldom needs. Its links are
-the addresses of the served pages (`web/in_store.py` leads them to files).
+It begins with the verdict on each test, and with what has changed since the night before. What a reader
+seldom needs is folded. Its links are the addresses of the served pages (`web/in_store.py` leads them to
+files).
 """
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import quote
 
 from ..findings.catalog import OPEN_STATES
-from .campaign import covered, duration, left_out, looked, rate_of, what
+from .campaign import (
+    about_undone,
+    covered,
+    duration,
+    left_out,
+    looked,
+    rate_of,
+    runs_in_words,
+    what,
+    worst_first,
+)
 from .documents import Json, typed
 from .documents.campaign import CampaignSummary, SummarisedFinding
 from .pages import render
@@ -27,6 +39,7 @@ class FindingRow(NamedTuple):
     rate: str
     link: str
     report: str
+    command: str
 
 
 def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = False) -> str:
@@ -44,7 +57,9 @@ def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = Fals
         static=True,
         title=f"Campaign {summary.campaign}",
         started=summary.started[:16].replace("T", " "),
-        took=duration(summary.seconds),
+        took=duration(summary.seconds if summary.took is None else summary.took),
+        verdicts=worst_first(test for test in summary.tests if test.verdict),
+        runs_in_words=runs_in_words,
         word=WORDS[summary.valid],
         before=before and {"name": before, "link": f"/campaign/{quote(str(before))}"},
         is_first=not before and before is not False,
@@ -57,7 +72,7 @@ def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = Fals
         tests=[*summary.tests, *summary.canaries],
         what=what,
         looked=list(looked(summary.tests)),
-        doubts=[*summary.doubts, *left_out(summary)],
+        doubts=[*summary.doubts, *filter(None, [about_undone(summary)]), *left_out(summary)],
         faults=faults,
         coverage=coverage,
         store=summary.store,
@@ -75,6 +90,7 @@ def _row(finding: SummarisedFinding, store: str) -> FindingRow:
         rate=rate_of(finding) if finding.is_failing else "",
         link=f"/finding/{quote(finding.id)}",
         report=f"/run/{quote(str(Path(run).relative_to(store)))}" if run else "",
+        command=f"{finding.command} {shlex.join(finding.allow)}".rstrip(),
     )
 
 

@@ -8,8 +8,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.checkers.values import listed
+
 from ..errors import UsageError
 from ..findings.catalog import CLOSED, OPEN_STATES, STATES, Finding, Sighting
+from ..findings.configuration import in_words
 from ..findings.nights import Night, last_gone
 from ..findings.replay_runs import run_of_replay
 from ..findings.titles import capitalized
@@ -31,6 +34,7 @@ if TYPE_CHECKING:
 HEADING = "Failed runs that look alike are one finding. Under its title are its ID and its state."
 MAX_DAMAGED_LISTED = 5
 MAX_NIGHTS_LISTED = 7
+MAX_SETTINGS_LISTED = 4
 MAX_CHANGED_LINES = 60
 
 
@@ -89,6 +93,34 @@ def rate_of(finding: Finding) -> str:
     return f"{finding.runs:,} of {plural(finding.of, 'run')} ({rate})"
 
 
+def settings_of(finding: Finding) -> str:
+    """Say with which settings a finding showed, and with which it didn't.
+
+    The result is "" if its system was only ever tested with the defaults.
+    """
+    if not any(under.settings for under in finding.under):
+        return ""
+    shown = [
+        f"with {in_words(under.settings)} ({under.runs:,} of {plural(under.of, 'run')})"
+        for under in finding.under
+        if under.runs
+    ]
+    absent = [
+        f"with {in_words(under.settings)} ({plural(under.of, 'run')})"
+        for under in finding.under
+        if not under.runs
+    ]
+    sentences = [f"It showed {_some_of(shown, 'and')}."] if shown else []
+    sentences += [f"It did not show {_some_of(absent, 'or')}."] if absent else []
+    return printable(" ".join(sentences))
+
+
+def _some_of(phrases: Sequence[str], conjunction: str) -> str:
+    others = len(phrases) - MAX_SETTINGS_LISTED
+    more = [f"with {plural(others, 'other setting')}"] if others > 0 else []
+    return listed([*phrases[:MAX_SETTINGS_LISTED], *more], conjunction)
+
+
 def sighting(when: Sighting) -> str:
     """Say when a finding was seen, and in which revision."""
     return when.at[:16].replace("T", " ") + (f" at commit {when.revision}" if when.revision else "")
@@ -116,11 +148,24 @@ def folder_of(finding: Finding) -> Path | None:
     return next(reversed(shrunk_runs(finding.replay)), finding.replay)
 
 
+def allowing_its_code(finding: Finding) -> list[str]:
+    """Return the option that lets a finding's replay run on a machine which has never allowed its code."""
+    folder = folder_of(finding)
+    return allowing_code_of(folder) if folder else []
+
+
+def allowing_code_of(run: Path) -> list[str]:
+    """Return the option that allows the copy of the user's code in a run, if it has one."""
+    return list(allowing([str(run / CODE)] if (run / CODE).is_dir() else []))
+
+
 def rows_of(finding: Finding) -> list[tuple[str, str]]:
     """Return the details of a finding as (name, text) rows."""
     rows = [
         ("state", state_of(finding)),
         ("frequency", rate_of(finding)),
+        ("settings", settings_of(finding)),
+        ("its mark", finding.scope.sentence if finding.scope and finding.state == "known" else ""),
         ("first seen", sighting(finding.first)),
         ("last seen", sighting(finding.last)),
         ("grouped by", finding.shape and f"the evidence ({finding.shape})"),
@@ -137,7 +182,8 @@ def render_findings(found: Sequence[Finding], damaged: Sequence[Mapping[str, Any
     for each in found:
         lines += [heading_of(each), f"    {each.id}  {printable(state_of(each))}"]
         lines += wrap(each.sentence, width, "    ")
-        lines += wrap(f"Seen in {rate_of(each)}, most recently on {sighting(each.last)}.", width, "    ")
+        seen = f"Seen in {rate_of(each)}, most recently on {sighting(each.last)}. {settings_of(each)}"
+        lines += wrap(seen.rstrip(), width, "    ")
         lines += [f"    {printable(each.command)}", ""]
     states = Counter(map(_counted_as, sorted(found, key=lambda each: STATES.index(each.state))))
     by_state = ", ".join(f"{count:,} {state}" for state, count in states.items())
@@ -232,6 +278,7 @@ def as_document(finding: Finding) -> dict[str, Any]:
         "first": finding.first._asdict(),
         "last": finding.last._asdict(),
         "bugs": list(finding.bugs),
+        "settings": [{**under._asdict(), "settings": list(under.settings)} for under in finding.under],
         "also": list(finding.also),
         "replay": str(finding.replay),
         "simulated": finding.is_simulated,

@@ -1,12 +1,13 @@
 """Works out which failures a known finding covers, its scope (`findings/scope.py`), from its runs.
 
 A finding is a set of failures that look alike. A known one has been accepted by the user, and covers the
-failures within its `Scope`. `Marks` holds the user's known findings. A scope has three parts:
+failures within its `Scope`. `Marks` holds the user's known findings. A scope has four parts:
 
     symptoms       what the violations looked like
     needs          the faults that a run must have had. Each `Need` lists groups, of which one is enough.
                    A group holds the faults that can replace each other: a power cut is in the group "kill"
     consequences   other violations that followed in the same runs, and are covered with it
+    settings       the configurations of its runs (`findings/configuration.py`)
 
 A case is the description of a simulated run. The scope is tested by running changed copies of the finding's
 cases.
@@ -28,6 +29,7 @@ of those that its runs have in common will do.
 
 from __future__ import annotations
 
+import datetime as dt
 import re
 import time
 from contextlib import closing, suppress
@@ -39,17 +41,20 @@ from msgspec import structs
 
 from ..errors import HarnessError, UndecidedError, UsageError
 from ..findings.catalog import SMALLEST, findings
+from ..findings.configuration import Configuration, configuration_of
 from ..findings.fingerprint import all_fingerprints, broader_ids
 from ..findings.grouping import Grouping
 from ..findings.index import Index
 from ..findings.known import Marks
 from ..findings.marks import change_remark
-from ..findings.scope import Failure, Need, Scope, groups_of
+from ..findings.outages import scope_of_outages
+from ..findings.scope import Failure, Need, Scope, Settings, groups_of
 from ..replay.file import read_replay
 from ..replay.replay import repeat
 from ..simulation.check_case import assess
 from ..simulation.edits import without_faults
 from ..simulation.simulate import simulate
+from ..spec.record import read_record
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory
 from ..store.recognise import REPLAY
@@ -57,10 +62,11 @@ from .generate.cases import draw, surveyed
 from .generate.space import Limits, Vocabulary, open_space
 
 if TYPE_CHECKING:
-    import datetime as dt
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
+    from ..findings.catalog import Finding
+    from ..findings.marks import Remark
     from ..spec.run_spec import RunSpec
 
 RUNS_FOR_A_FAULT = 24
@@ -100,13 +106,20 @@ def marks_for_search(
             # The user may have made it known under the ID that an earlier release gave it.
             is_known = marks.is_known(name, finding.former_ids)
             is_due = is_known and not _is_complete(marks.scope_of(name))
-            if is_due and (scope := completed_scope(name, grouping, store, is_marked=True)):
+            if is_due and (scope := _first_scope(finding, name, grouping, store)):
                 change_remark(store, name, **scope._asdict())
     return Marks.of_store(store).with_known(also_known or {})
 
 
+def _first_scope(finding: Finding, name: str, grouping: Grouping, store: Path) -> Scope | None:
+    if finding.is_proved:
+        return completed_scope(name, grouping, store, is_marked=True)
+    scope = scope_of_outages(finding.nights)
+    return scope and scope._replace(settings=(finding.scope or Scope()).settings or scope.settings)
+
+
 def completed_scope(
-    finding: str, grouping: Grouping, store: Path, *, is_marked: bool = False
+    finding: str, grouping: Grouping, store: Path, *, is_marked: bool = False, settings: Settings = None
 ) -> Scope | None:
     """Return the scope of a known finding, which says which later failures count as that finding.
 
@@ -115,26 +128,71 @@ def completed_scope(
 
     `is_marked` says that the finding was already marked as known. In earlier releases, a known finding
     covered all violations of its runs, so the scope then includes all violations of the runs from those
-    releases.
+    releases. `settings` are the configurations that the user wants covered, in place of those of the runs.
     """
     scope = grouping.marks.scope_of(finding)
+    if settings is not None:
+        scope = (scope or Scope())._replace(settings=settings)
     if _is_complete(scope):
         return scope
-    failures = _failures_of(finding, grouping)
+    chosen = scope or Scope()
+    failures = {
+        path: failure
+        for path, failure in _failures_of(finding, grouping).items()
+        if chosen.covers(failure.settings)
+    }
     if not failures:
         return scope
     covered_whole = [path for path in failures if is_marked and _was_covered_whole(store / path)]
     consequences = _consequences(finding, grouping, failures, covered_whole)
-    return (scope or _symptoms_and_needs(finding, failures, store))._replace(consequences=consequences)
+    if chosen.needs is None:
+        settings = chosen.settings or _settings_of(
+            failures, grouping.marks.mark_of(finding), store, is_marked=is_marked
+        )
+        failures = {
+            path: failure
+            for path, failure in failures.items()
+            if Scope(settings=settings).covers(failure.settings)
+        }
+        chosen = _symptoms_and_needs(finding, failures, store)._replace(settings=settings)
+    return chosen._replace(consequences=consequences)
+
+
+def _settings_of(failures: Mapping[str, Failure], mark: Remark, store: Path, *, is_marked: bool) -> Settings:
+    """Return the configurations that a finding was seen with, or None if a mark has to cover all.
+
+    A mark that rests on runs of an earlier release keeps its meaning, and covers all. If a finding was marked
+    without its store, the runs from before that moment are the ones that the user meant.
+    """
+    records = {path: RunDirectory(store / path).read("run.json") for path in failures}
+    if is_marked:
+        meant = [
+            path for path in failures if dt.datetime.fromisoformat(records[path]["started"]) <= mark.marked_at
+        ]
+        seen = {failures[path].settings for path in meant or failures}
+    else:
+        seen = {
+            _of_old_run(store / path) if failure.settings is None else failure.settings
+            for path, failure in failures.items()
+        }
+    return None if None in seen else tuple(sorted(settings or () for settings in seen))
+
+
+def _of_old_run(run: Path) -> Configuration | None:
+    """Return the configuration of a run that did not record it, or None if its system can't be loaded."""
+    with suppress(UsageError):
+        spec = read_record(RunDirectory(run)).spec
+        return configuration_of(resolve(spec).system, spec.settings)
+    return None
 
 
 def _is_complete(scope: Scope | None) -> bool:
-    """Return whether the record of which failures a known finding covers (its scope) has all three parts.
+    """Return whether the record of which failures a known finding covers (its scope) needs nothing more.
 
-    The parts are the symptoms, the faults that are needed, and the violations that follow. Earlier releases
-    stored fewer parts, or no scope at all.
+    Early releases stored no scope at all, or none of the violations that follow. A scope without settings is
+    complete: it is from a release in which a mark covered all.
     """
-    return scope is not None and scope.consequences is not None
+    return scope is not None and scope.needs is not None and scope.consequences is not None
 
 
 def _was_covered_whole(run: Path) -> bool:
@@ -190,12 +248,18 @@ def _symptoms_and_needs(finding: str, failures: Mapping[str, Failure], store: Pa
     simplest_first = sorted(failures, key=lambda path: len(failures[path].faults))
     # The finding's shrunk case comes first, if it has one.
     replays = [store / SMALLEST / f"{finding}.json", *(store / path / REPLAY for path in simplest_first)]
-    if cases := list(islice(_repeating(replays), MAX_CASES)):
+    seen = {failure.settings for failure in failures.values()}
+    fitting = (
+        case
+        for case in _repeating(replays)
+        if None in seen or configuration_of(resolve(case).system, case.settings) in seen
+    )
+    if cases := list(islice(fitting, MAX_CASES)):
         return Scope(symptoms, _Experiments(cases, failures.values(), failed_under).needs())
     # No case repeats, so none can be varied. If some run failed without faults, none is needed. Otherwise
     # any group that all runs share will do, or else any group of any run.
     if not all(failed_under):
-        return Scope(symptoms)
+        return Scope(symptoms, ())
     suspects = frozenset.intersection(*failed_under) or frozenset.union(*failed_under)
     return Scope(symptoms, (tuple(sorted(suspects)),))
 

@@ -21,6 +21,7 @@ from ..backends.sim.watchdog import StuckError
 from ..conclusion.suspicions import has_outage
 from ..errors import HarnessError, UndecidedError, UsageError
 from ..faults.kinds.process import CrashStop
+from ..findings.configuration import configuration_of
 from ..findings.known import NO_MARKS, Marks
 from ..judging.remarks.longest_outage import longest_outage
 from ..simulation.check_case import assess
@@ -122,7 +123,7 @@ class Task:
         for finding in filter(self.marks.is_known, run.findings):
             scope = self.marks.scope_of(finding)
             if scope:
-                for need in scope.needs:
+                for need in scope.needs or ():
                     if (milder := without_faults(case, need)).faults == case.faults:
                         continue  # a hand-written scope may name a fault that is no group
                     other = self._result(space, milder, patterns)
@@ -216,9 +217,11 @@ def summarise(
     except HarnessError as error:
         raise type(error)(f"seed {case.seed}: {error}") from error
 
+    settings = configuration_of(resolved.system, case.settings)
+
     def findings_in(judged: JudgedRun) -> tuple[str, ...]:
         violations = [violation.to_json() for violation in judged.assessment.violations]
-        findings = marks.findings_in(resolved.system.name, violations, judged.outcome.case.faults)
+        findings = marks.findings_in(resolved.system.name, violations, judged.outcome.case.faults, settings)
         return tuple(finding.id for finding in findings)
 
     decisive = settle(
@@ -257,8 +260,9 @@ def summarise(
         faults=tuple(sorted(decisive_case.faults)),
         follow_ups=decisive.number,
         knows_control=bool(decisive_case.control),
+        settings=settings,
     )
-    return run, outcome
+    return marks.with_outage_named(run), outcome
 
 
 def repeats(task: Task, seed: int, hash_seeds: Sequence[str] = HASH_SEEDS[:1]) -> Divergence | None:

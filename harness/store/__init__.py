@@ -8,6 +8,7 @@ The fields of a line in a campaign's `runs.jsonl`, or in `explored.jsonl` (`run_
     number                 decides the test and the seed
     system, backend, workload, faults, seed, bugs, revision, started
                            what was run
+    settings, is_canary    the settings that the user chose; whether its test is a canary
     chased                 true for the seed's additional case, whose faults follow the serving node
     extra_case             the number of the seed's small additional case, if the result is of such a case
     verdict                `valid`, `invalid`, `unknown`, or `failed` if it could not run

@@ -3,7 +3,7 @@
 import datetime as dt
 import json
 from random import Random
-from types import SimpleNamespace
+from time import monotonic
 
 import pytest
 
@@ -11,6 +11,7 @@ from splitbrain.campaign.baseline import judge_bounds, keep_baseline
 from splitbrain.campaign.execute import open_campaign
 from splitbrain.campaign.journal import CampaignJournal
 from splitbrain.campaign.results import finish
+from splitbrain.campaign.schedule import Schedule
 from splitbrain.campaign.summary import summarise
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.store.run_journals import RunResult
@@ -86,7 +87,11 @@ def test_a_limit_that_every_run_misses_is_missed(night):
 def test_the_night_that_writes_a_baseline_is_not_compared_with_itself(night, tmp_path):
     first, _ = night(0, 500)
     summary = finish(
-        first, SimpleNamespace(stopped=False, why_stopped=""), new_baseline=False, shrink=print, tell=print
+        first,
+        Schedule(first.tests, first.plan, 1, 1, monotonic),
+        new_baseline=False,
+        shrink=print,
+        tell=print,
     )
     assert summary["bounds"][0]["state"] == "undecided"
     assert "The bound throughput>=90%: has no earlier campaign" in summary["reason"]

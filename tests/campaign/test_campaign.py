@@ -21,6 +21,7 @@ from splitbrain.runner.unfinished import await_runs, runs_in
 from splitbrain.store.directory import create_run, is_run
 from splitbrain.store.run_journals import RunResult
 from splitbrain.web.site import Site
+from tests.campaign.tin import let_short_nights_pass
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
@@ -32,6 +33,7 @@ VOLATILE = f'[[tests]]\nsystem = "{EXAMPLES}/volatile.py:Volatile"\n'
 def campaign(tmp_path, capfd, monkeypatch):
     """Carry out a plan with two processes; return the exit code and the summary."""
     monkeypatch.chdir(tmp_path)
+    let_short_nights_pass(monkeypatch)
 
     def carry_out(plan, *words):
         (tmp_path / "night.toml").write_text(f"seed = 0\n{plan}")
@@ -165,7 +167,7 @@ def test_a_campaign_that_was_cut_short_is_left_if_its_plan_has_changed(tmp_path,
         keep_record(first)
     assert open_campaign(plan, Path("store"), NOW).goes_on
     plan.write_text('runs = 2\n[[tests]]\nsystem = "kv"\n')
-    assert main(["campaign", "night.toml", "--jobs", "1"]) == 0
+    assert main(["campaign", "night.toml", "--jobs", "1"]) == 2
     assert (
         f"{first.folder.name} was interrupted, but is not resumed because its file has"
         in capfd.readouterr().err

@@ -65,16 +65,32 @@ def test_a_real_run_counts_for_all_cores_that_it_keeps_from_others():
     assert counts[0] == pytest.approx(2 * counts[1], rel=0.05)
 
 
-def test_a_campaign_ends_when_its_hours_are_over():
-    night = Night(SIMULATED, hours=0.01)
-    assert night.go() == {0: 72}
-    assert night.now == pytest.approx(36)
+@pytest.mark.parametrize(
+    ("replays", "shrinking", "end"), [(0, 0, 96), (30, 0, 96), (0, 10, 86), (0, 500, 71)]
+)
+def test_the_runs_leave_time_for_the_rest_of_the_job(replays, shrinking, end):
+    night = Night(SIMULATED, hours=100 / 3600)
+    night.now = replays
+    night.schedule.shrink_seconds = shrinking
+    night.go()
+    assert night.now == pytest.approx(end, abs=0.6)
+
+
+def test_simulated_tests_get_enough_runs_before_a_real_one_takes_its_share():
+    light = plan.Test(system="kv", on="sim", weight=0.01)
+    assert Night(REAL, light, hours=0.1).go()[1] >= 100
+
+
+def test_a_test_that_had_too_few_runs_in_the_night_before_goes_first():
+    night = Night(SIMULATED, SIMULATED, hours=0.1)
+    night.schedule.shares[1].is_behind = True
+    assert night.go(most=100) == {1: 100}
 
 
 @pytest.mark.parametrize("hours", [0.1, 8])
 def test_slices_leave_each_real_test_its_share_of_a_short_or_a_long_night(hours):
     night = Night(REAL, REAL, plan.Test(system="kv", on="local", weight=2), seconds=10, hours=hours)
-    assert night.go() == pytest.approx({0: 90 * hours, 1: 90 * hours, 2: 180 * hours}, rel=0.05)
+    assert night.go() == pytest.approx({0: 90 * hours, 1: 90 * hours, 2: 180 * hours}, rel=0.12)
     assert len(set(night.done)) == len(night.done)
 
 

@@ -26,6 +26,7 @@ from splitbrain.report.campaign_page import render_campaign_page
 from splitbrain.report.findings import render_findings
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.store.run_journals import RunResult
+from tests.campaign.tin import let_short_nights_pass
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 KNOWN = '[[known]]\n{what}\nuntil = {until}\nwhy = "ticket 12"\n'
@@ -37,13 +38,15 @@ VALID = {"verdict": "valid"}
 
 
 @pytest.fixture
-def conclude(tmp_path):
+def conclude(tmp_path, monkeypatch):
     """Sum up a campaign of one test whose runs are given; its canary is convicted unless said otherwise.
 
     A run is what it broke, or its fields.
     """
 
-    def conclude(*runs, plan="", canary="invalid", needs="", before=lambda store: None):
+    def conclude(*runs, plan="", canary="invalid", needs="", before=lambda store: None, may_be_short=True):
+        if may_be_short:
+            let_short_nights_pass(monkeypatch)
         path = tmp_path / "night.toml"
         store = tmp_path / "store"
         path.write_text(f'runs = 9\n[[tests]]\nsystem = "raft"\n{plan}')
@@ -54,7 +57,13 @@ def conclude(tmp_path):
                 failed = run if isinstance(run, tuple) else ()
                 fields = keep(store, f"raft/night-{number}", failed, needs) if failed else run
                 seed = opened.record.first + place
-                fixed = {"system": "raft", "backend": "sim", "seed": seed, "started": NOW.isoformat()}
+                fixed = {
+                    "is_canary": place == 0,
+                    "system": "raft",
+                    "backend": "sim",
+                    "seed": seed,
+                    "started": NOW.isoformat(),
+                }
                 journal.append(RunResult(number=number, **fixed, **fields))
         before(store)
         return summarise(opened, NOW.date())
@@ -124,7 +133,7 @@ def test_junit_keeps_its_names_from_night_to_night_and_has_the_reason_in_its_tex
     assert [part.get("name") for part in (green, *green.iter("testcase"))] == [
         part.get("name") for part in (red, *red.iter("testcase"))
     ]
-    assert next(red.iter("error")).text == "died"
+    assert [error.text for error in red.iter("error")][:2] == ["3 runs, 1 could not be made. died", "died"]
 
 
 @pytest.mark.costly
@@ -264,7 +273,7 @@ def test_a_fixed_finding_that_returns_is_excused_neither_by_the_plan_nor_by_a_cl
 @pytest.mark.costly
 def test_a_campaign_whose_failures_were_removed_is_no_pass(conclude):
     summary = conclude(LOST, VALID, before=lambda store: shutil.rmtree(store / "raft"))
-    assert (summary["exit_code"], summary["valid"]) == (2, "unknown")
+    assert (summary["exit_code"], LOST_ID in summary["reason"]) == (1, True)
 
 
 @pytest.mark.costly
@@ -293,14 +302,15 @@ def test_every_report_names_the_finding_and_none_runs_what_a_system_said(conclud
     reports = [render(summary) for render in (render_campaign, render_campaign_junit, render_campaign_page)]
     assert all(LOST_ID in each for each in reports)
     assert all("<b>lost" not in each for each in reports[1:])
-    assert 'failures="1"' in reports[1]
+    assert 'failures="2"' in reports[1]
 
 
 @pytest.mark.costly
 def test_a_campaign_has_the_shape_of_every_verdict_and_verbose_adds_its_tables(conclude):
     summary = conclude(LOST, {**VALID, "faults": tuple(f"fault-{number}" for number in range(20))})
-    verdict, evidence, limits, commands = render_campaign(summary, width=100).split("\n\n")
+    verdict, tests, evidence, limits, commands = render_campaign(summary, width=100).split("\n\n")
     assert verdict.startswith("INVALID  1 finding needs attention")
+    assert tests == "  INVALID  raft on sim: 2 runs, 1 failed"
     assert evidence.startswith(f"Committed entry lost; no effect on clients was found\n    {LOST_ID}")
     assert "kinds of fault" in limits
     assert commands.startswith(f"report: {summary['folder']}/report.html\nnext:   splitbrain findings")
@@ -310,24 +320,41 @@ def test_a_campaign_has_the_shape_of_every_verdict_and_verbose_adds_its_tables(c
 
 @pytest.mark.costly
 @pytest.mark.parametrize(("runs", "barely"), [(1, True), (LEAST_RUNS - 1, True), (LEAST_RUNS, False)])
-def test_a_pass_says_when_explore_would_call_its_runs_too_few(conclude, runs, barely):
-    summary = conclude(*[VALID] * runs, plan='faults = "kill"\n')
-    assert summary["exit_code"] == 0
-    assert (f"barely searched: raft on sim had {runs} run" in summary["reason"]) is barely
-    assert bool(summary["tests"][0]["too_few"]) is barely
-    assert ("barely searched" in render_campaign(summary, width=1000).splitlines()[0]) is barely
-    assert ("barely searched" in render_campaign_junit(summary)) is barely
+def test_a_test_is_unknown_when_explore_would_call_its_runs_too_few(conclude, runs, barely):
+    summary = conclude(*[VALID] * runs, plan='faults = "kill"\n', may_be_short=False)
+    word = "UNKNOWN" if barely else "VALID"
+    assert summary["exit_code"] == 2 * barely
+    assert (f"raft on sim had {runs} run" in summary["reason"]) is barely
+    assert f"  {word:<7}  raft on sim under kill: {runs} run" in render_campaign(summary, width=1000)
+    assert f'<th scope="row">{word}</th>' in render_campaign_page(summary)
+    case = ET.fromstring(render_campaign_junit(summary)).find("testcase")
+    assert (case.get("classname"), case.find("error") is not None) == ("tests", barely)
+    assert [undone["what"] for undone in summary["undone"]] == ["runs"] * barely
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize(("plan", "run"), [('on = "local"\n', VALID), ('bug = "forget-vote"\n', LOST)])
+@pytest.mark.parametrize(
+    ("second", "code"),
+    [({"tested": ("pause",)}, 0), ({"tested": ()}, 2), ({"tested": (), "left_out": ("pause",)}, 0)],
+)
+def test_a_real_test_passes_only_if_each_fault_was_in_a_run_that_passed(conclude, second, code):
+    runs = {**VALID, "tested": ("kill",)}, {**VALID, **second}
+    assert conclude(*runs, plan='on = "local"\nfaults = "kill,pause"')["exit_code"] == code
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize(
+    ("plan", "run"), [('on = "local"\nfaults = "none"\n', VALID), ('bug = "forget-vote"\n', LOST)]
+)
 def test_real_runs_and_those_that_showed_their_seeded_bug_are_never_too_few(conclude, plan, run):
     assert conclude(run, plan=plan)["tests"][0]["too_few"] == ""
 
 
 @pytest.mark.costly
 def test_the_page_says_how_far_a_test_looked(conclude):
-    summary = conclude({**VALID, "nodes": 3, "states": (1, 2)}, {**VALID, "nodes": 5, "states": (3,)})
+    summary = conclude(
+        {**VALID, "nodes": 3, "states": (1, 2)}, {**VALID, "nodes": 5, "states": (3,)}, may_be_short=False
+    )
     section = render_campaign_page(summary).partition("Extent of the search")[2]
     assert (
         "1 run with 3 nodes, 1 run with 5 nodes. The runs brought the nodes into 3 distinct states."
@@ -424,7 +451,9 @@ def test_findings_are_summed_up_as_they_are_listed(conclude, tmp_path):
 @pytest.mark.costly
 def test_outages_are_counted_over_the_night_and_are_a_finding_that_can_be_marked(tmp_path):
     store = tmp_path / "store"
-    (tmp_path / "night.toml").write_text("runs = 9\n" + '[[tests]]\nsystem = "raft"\non = "local"\n' * 2)
+    (tmp_path / "night.toml").write_text(
+        "runs = 9\n" + '[[tests]]\nsystem = "raft"\non = "local"\nfaults = "none"\n' * 2
+    )
     opened = open_campaign(tmp_path / "night.toml", store, NOW)
     with CampaignJournal(opened.folder) as journal:
         for number, test in enumerate(opened.tests):
@@ -458,4 +487,4 @@ def test_a_folded_journal_is_smaller_and_counts_the_same(conclude, tmp_path):
     (before,) = findings_of_store(tmp_path / "store")
     assert fold_journal(Path(summary["folder"])) > 0
     assert findings_of_store(tmp_path / "store") == [before]
-    assert (before.runs, before.of) == (2, 10)
+    assert (before.runs, before.of) == (2, 9)

@@ -38,10 +38,10 @@ from splitbrain.main import main
 from splitbrain.plugins import revisions
 from splitbrain.replay import regression
 from splitbrain.report.campaign import CampaignLine
-from splitbrain.search import known_bugs
+from splitbrain.search import known_bugs, marked_seeds
 from splitbrain.search.generate import cases
 from splitbrain.store.directory import RunDirectory
-from tests.campaign.tin import SYSTEM
+from tests.campaign.tin import SYSTEM, let_short_nights_pass
 
 pytestmark = pytest.mark.needs("git")
 RUNS = 4
@@ -70,6 +70,8 @@ def make_nights_short(patch):
     # A new interpreter takes as long as all the rest of a night, and a night starts two.
     patch.setattr(this_machine, "Pool", partial(this_machine.Pool, start="fork", handful=1))
     patch.setattr(simulated, "repeats", partial(simulated.repeats, hash_seeds=()))
+    let_short_nights_pass(patch)
+    patch.setattr(marked_seeds, "MOST_SEEDS", 4)
     patch.setattr(cases, "PILOTS", 1)
     patch.setattr(cases, "USUAL_SECONDS", (1.0, 2.0))
     patch.setattr(known_bugs, "RUNS_FOR_A_FAULT", 2)

@@ -63,6 +63,11 @@ class Tin(System):
 """
 
 
+def let_short_nights_pass(patch):
+    """Let a simulated test of a campaign in this process pass with fewer than a hundred runs."""
+    patch.setattr("splitbrain.campaign.totals.too_few", lambda _runs: "")
+
+
 def write_tin(folder, *bugs):
     """Write the store with some bugs, and return the reference of its system."""
     (folder / "tin.py").write_text(SYSTEM.format(bugs=sorted(bugs)))

@@ -32,7 +32,7 @@ def finding(stored, tmp_path, monkeypatch):
 
 
 def excuse(code, since="1h"):
-    return main(["findings", "excuse", str(code), "--since", since])
+    return main(["findings", "excuse", str(code), "--since", since, "--allow", VOLATILE.partition(":")[0]])
 
 
 @pytest.mark.slow

@@ -56,8 +56,12 @@ class SummarisedFinding(Document, frozen=True, kw_only=True):
     state: str
     told: str
     """Its `state` in words."""
+    told_settings: str = ""
+    """With which settings it showed, and with which it didn't."""
     command: str
     """The command that repeats it."""
+    allow: tuple[str, ...] = ()
+    """The option that the command needs on a machine which has never allowed the code."""
     wanting: bool
     first: Sighting
     in_campaign: InCampaign
@@ -101,13 +105,19 @@ class DescribedTest(Document, frozen=True, kw_only=True):
     faults: tuple[str, ...] | None = None
     bugs: tuple[str, ...] = ()
     settings: tuple[str, ...] = ()
+    workload_options: tuple[str, ...] = ()
     convicted: bool | None = None
 
 
 class CountedTest(DescribedTest, frozen=True, kw_only=True):
     """A campaign's test with its runs counted by verdict. `failed` counts runs that could not be made."""
 
+    verdict: str = ""
+    """It is "valid", "invalid" or "unknown". A canary has none, and nor has a test of an earlier release."""
+    reason: str = ""
     runs: int
+    excused: int = 0
+    """How many of its failed runs known findings cover."""
     valid: int = 0
     invalid: int = 0
     unknown: int = 0
@@ -115,7 +125,7 @@ class CountedTest(DescribedTest, frozen=True, kw_only=True):
     extent: Extent | None = None
     """What the test's simulated search has covered."""
     too_few: str | None = None
-    """A phrase on how few simulated runs the test had, if they were too few to mean much."""
+    """A phrase on how few runs the test had, if they were too few for a pass."""
     alarm: str = ""
     not_tested: NotTested = NotTested()
 
@@ -180,6 +190,17 @@ class BrokenRun(Document, frozen=True, kw_only=True):
     reason: str
 
 
+class Undone(Document, frozen=True, kw_only=True):
+    """Work for which a campaign had no time, and with which the next one begins.
+
+    For the `what` "replay" or "shrink", `name` is a finding's ID. For "runs" or "outage" it is a test's key.
+    """
+
+    what: str
+    name: str
+    told: str
+
+
 class CampaignSummary(Conclusion, frozen=True, kw_only=True):
     """A campaign's `summary.json`."""
 
@@ -192,6 +213,10 @@ class CampaignSummary(Conclusion, frozen=True, kw_only=True):
     """The campaign before. It is empty for the first, and False if an earlier release did not record it."""
     runs: int
     seconds: float
+    """The time of all runs together."""
+    took: float | None = None
+    """The seconds of the whole job."""
+    undone: tuple[Undone, ...] = ()
     under_faults: float | None = None
     """The share of the real runs' time in which a fault was on."""
     systems: tuple[SystemUnderTest, ...] = ()

@@ -43,6 +43,8 @@ class Budget:
     """A limit on the number of runs. Unlike `runs`, it doesn't count repeats of unproved outages."""
     cuts_off: bool = True
     """Whether a run is ended when the time is over. A follow-up is always finished."""
+    last_start: float = inf
+    """No run of any kind begins after so many seconds."""
 
     def end_of_new_cases(self, spent_on_follow_ups: float) -> float:
         """Return the time, in seconds from the start of the search, by which runs of new cases should end.

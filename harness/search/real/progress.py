@@ -58,13 +58,16 @@ class CaseRun:
         `verdict` is what `splitbrain run --json` printed. `ended` is when the run ended, in seconds from the
         start of the search.
         """
-        findings = marks.findings_in(self.result.system, verdict.get("violations") or (), self.result.faults)
+        begun = marks.with_outage_named(self.result)
+        findings = marks.findings_in(
+            begun.system, verdict.get("violations") or (), begun.faults, begun.settings
+        )
         context = verdict.get("context") or {}
         coverage = verdict.get("coverage", {})
         occurrences = context.get("faults", ())
         is_slowed_by_machine = "busy" in context and not context.get("outage", {}).get("prompt")
         result = structs.replace(
-            self.result.with_verdict(verdict, *(finding.id for finding in findings)),
+            begun.with_verdict(verdict, *(finding.id for finding in findings)),
             seconds=round(ended - self.ended, 3),
             alarm=" ".join(remark for remark in remarks_of(verdict) if isinstance(remark, Alarm)),
             was_overloaded=is_slowed_by_machine or bool(self.plan.safety_only),

@@ -352,7 +352,7 @@ def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path 
         return ""
     record = read_record(directory)
     found = fingerprint(system_name(directory, record), of_kind)
-    return Marks.of_store(store).applied_to(found, record.spec.faults).id
+    return Marks.of_store(store).applied_to(found, record.spec.faults, record.configuration).id
 
 
 def _suspects(

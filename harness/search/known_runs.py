@@ -1,0 +1,100 @@
+"""Gets the evidence that stored runs show only a known bug, before `findings excuse` lets their job pass.
+
+For each configuration of a known finding, its newest run is repeated without each fault that the bug needs. A
+failure of such a control is stored like any other, and so is a finding. In simulation, the marked seeds are
+repeated too (`marked_seeds.py`). A running system gets no run that its owner has not planned.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any
+
+from ..backends.capabilities import is_simulated
+from ..backends.netns.network import become_root
+from ..conclusion.suspicions import has_outage
+from ..errors import HarnessError, UndecidedError, UsageError
+from ..replay.simulated_run import keep_case
+from ..runner.prepare import prepare_again
+from ..runner.run import execute
+from ..simulation.check_case import assess
+from ..simulation.edits import without_faults
+from ..simulation.simulate import simulate
+from ..spec.record import read_record
+from ..spec.resolve import resolve
+from ..store.directory import RunDirectory, withdraw
+from ..store.run_journals import RunResult
+from .marked_seeds import MarkedSeeds
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from ..findings.known import Marks
+    from ..findings.marks import Controls
+    from ..spec.run_spec import RunSpec
+
+MAX_CONFIGURATIONS = 3
+"""The seeds are marked for at most so many configurations at once. A campaign marks those of its others."""
+
+
+def newest_of_each_configuration(runs: Iterable[Mapping[str, Any]]) -> list[str]:
+    """Return the path of the first run with each configuration, of some rows of the index."""
+    newest: dict[tuple[str, bool], str] = {}
+    for run in runs:
+        if not run["bugs"]:
+            newest.setdefault((run["settings"], is_simulated(run["backend"])), run["path"])
+    return list(newest.values())
+
+
+def mark_seeds(finding: str, marks: Marks, runs: Sequence[Path]) -> tuple[Controls, ...]:
+    """Return what the first seeds give today, with the settings of each of a finding's simulated `runs`."""
+    marked = []
+    for run in runs[:MAX_CONFIGURATIONS]:
+        with suppress(UsageError, UndecidedError, HarnessError):  # its code may be gone, or not be allowed
+            spec = read_record(RunDirectory(run)).spec
+            if is_simulated(spec.on):
+                marked.append(
+                    MarkedSeeds.of(finding, marks, spec.system, spec.workload, spec.settings).mark()
+                )
+    return tuple(marked)
+
+
+def doubts_about_known_run(
+    finding: str, marks: Marks, store: Path, run: str, tell: Callable[[str], object]
+) -> Iterator[str]:
+    """Make the controls of a run that showed a known finding, and yield what keeps it from being excused."""
+    scope = marks.scope_of(finding)
+    if scope is None:
+        return
+    try:
+        spec = read_record(RunDirectory(store / run)).spec
+        for need in scope.needs or ():
+            milder = without_faults(spec, need)
+            if milder.faults != spec.faults and not spec.endpoints and not spec.scenario:
+                tell(f"Repeating {store / run} without {' or '.join(need)}, which {finding} needs.")
+                yield from filter(None, [_control(milder, store)])
+        if is_simulated(spec.on):
+            seeds = MarkedSeeds.of(finding, marks, spec.system, spec.workload, spec.settings)
+            if before := seeds.stored:
+                yield from filter(None, [seeds.doubt(before, store)])
+    except (UsageError, UndecidedError, HarnessError) as error:
+        yield f"It could not be checked that {store / run} shows only the known finding {finding}. {error}"
+
+
+def _control(spec: RunSpec, store: Path) -> str:
+    """Make a run, and keep it if it fails. Return a sentence if it has an outage that it can't prove."""
+    now = datetime.now(UTC)
+    if is_simulated(spec.on):
+        resolved = resolve(spec)
+        if assess(resolved, simulate(spec, resolved)).violations:
+            keep_case(spec, store, now)
+        return ""
+    become_root(spec.on, all_users=spec.is_of_compose_project)
+    verdict, run = execute(prepare_again(spec), store, now, lambda *_: None)
+    if has_outage(RunResult(system="", started="").with_verdict(verdict.to_json())):
+        return f"Without the faults of a known finding, {run.path} had an outage: {verdict.reason}"
+    if verdict.valid is not False:
+        withdraw(run)
+    return ""

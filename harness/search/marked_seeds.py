@@ -1,0 +1,140 @@
+"""Tells a known bug from a second one with the same symptom and the same faults, by repeating marked seeds.
+
+When a finding is declared known, the cases of the first seeds are simulated. Its mark keeps one character for
+each: `FAILS` if the case showed the finding, and otherwise a letter that stands for its history. Later the
+same cases are simulated again. A case that fails only now has one of two explanations:
+
+- A change of the code has moved the timing, so that the known bug shows in other cases. Then about as many
+  cases have stopped failing, and cases that still pass have other histories.
+- There is a second bug, or the known one has got worse.
+
+The second is suspected if the change has done nothing but make cases fail, or if a sign test leaves the first
+less than `CHANCE_OF_FALSE_ALARM`. Nothing proves it, so the result is a doubt and not a new finding.
+"""
+
+from __future__ import annotations
+
+import datetime as dt
+from itertools import islice
+from math import comb, inf
+from string import ascii_letters
+from time import monotonic, process_time
+from typing import TYPE_CHECKING, Any, NamedTuple
+from zlib import crc32
+
+from ..backends.capabilities import ONE_WORKLOAD, can
+from ..backends.sim.watchdog import StuckError
+from ..findings.configuration import chosen_settings, configuration_of, in_words
+from ..findings.marks import Controls
+from ..plugins import registry
+from ..replay.simulated_run import keep_case
+from ..simulation.check_case import assess
+from ..simulation.simulate import simulate
+from .generate.cases import draw
+from .generate.space import Limits, open_space
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from pathlib import Path
+
+    from ..findings.known import Marks
+    from .generate.space import Space
+
+FAILS, OTHER = "!", "?"
+"""The outcomes of a case that showed the finding, and of one that failed in another way."""
+MOST_SEEDS, LEAST_SEEDS = 200, 20
+CPU_SECONDS = 10.0
+"""No further seed is marked after this much processor time, once there are `LEAST_SEEDS`."""
+CHANCE_OF_FALSE_ALARM = 0.001
+
+
+class MarkedSeeds(NamedTuple):
+    """The cases that are compared for one known `finding`, with one configuration of its system."""
+
+    finding: str
+    marks: Marks
+    space: Space
+
+    @staticmethod
+    def of(
+        finding: str, marks: Marks, system: str, workload: str | None, settings: Mapping[str, Any]
+    ) -> MarkedSeeds:
+        """Return the cases for the system of a test or of a run. Raises UsageError if it can't be loaded."""
+        described = registry.find("systems", system).value
+        limits = Limits(workload=workload if can(described, ONE_WORKLOAD) else None)
+        space = open_space(system, (), limits).with_settings(chosen_settings(described, settings))
+        return MarkedSeeds(finding, marks, space)
+
+    @property
+    def settings(self) -> tuple[str, ...]:
+        return configuration_of(self.space.described, self.space.settings)
+
+    @property
+    def stored(self) -> Controls | None:
+        """What the cases gave when they were marked, unless the finding was declared known anew since."""
+        since = self.marks.mark_of(self.finding).marked_at
+        remark = self.marks.remarks.get(self.finding)
+        fitting = (
+            [controls for controls in remark.controls if controls.settings == self.settings] if remark else []
+        )
+        return next((controls for controls in fitting if controls.at.astimezone(dt.UTC) >= since), None)
+
+    def mark(self, deadline: float = inf) -> Controls:
+        """Simulate the cases, and return what a mark keeps of them. `deadline` is a monotonic time."""
+        began = process_time()
+        outcomes = ""
+        for outcome in islice(self._outcomes(deadline), MOST_SEEDS):
+            outcomes += outcome
+            if len(outcomes) >= LEAST_SEEDS and process_time() - began > CPU_SECONDS:
+                break
+        return Controls(settings=self.settings, at=dt.datetime.now(dt.UTC), outcomes=outcomes)
+
+    def doubt(self, before: Controls, store: Path, deadline: float = inf) -> str:
+        """Simulate the cases again. Return why a second bug is suspected, or "" if none is.
+
+        One case that fails only now is kept in the store, and the sentence names it.
+        """
+        now = "".join(islice(self._outcomes(deadline), len(before.outcomes)))
+        seeds = newly_failing(before.outcomes, now)
+        if not seeds:
+            return ""
+        _, run = keep_case(draw(self.space, seeds[0]), store, dt.datetime.now(dt.UTC))
+        with_settings = f" with {in_words(self.settings)}" if self.settings else ""
+        return (
+            f"A second bug may hide behind the known finding {self.finding}. Of {len(now)} simulated tests"
+            f"{with_settings}, {before.outcomes[: len(now)].count(FAILS)} showed it when it was marked, and "
+            f"{now.count(FAILS)} do now. One that used to pass is {run.path}. If that is the known bug too, "
+            "repeat `splitbrain findings known`."
+        )
+
+    def _outcomes(self, deadline: float) -> Iterator[str]:
+        seed = 0
+        while seed < LEAST_SEEDS or monotonic() < deadline:
+            yield self._outcome(seed)
+            seed += 1
+
+    def _outcome(self, seed: int) -> str:
+        case = draw(self.space, seed)
+        resolved = self.space.resolve(case)
+        try:
+            outcome = simulate(case, resolved)
+        except StuckError:
+            return OTHER
+        violations = [violation.to_json() for violation in assess(resolved, outcome).violations]
+        found = self.marks.findings_in(resolved.system.name, violations, case.faults, self.settings)
+        if found:
+            return FAILS if any(finding.id == self.finding for finding in found) else OTHER
+        return ascii_letters[crc32(repr(outcome.lines).encode()) % len(ascii_letters)]
+
+
+def newly_failing(before: str, now: str) -> list[int]:
+    """Return the seeds that fail only `now`, if other timing doesn't explain them, and otherwise none."""
+    changed = [
+        (seed, old, new)
+        for seed, (old, new) in enumerate(zip(before, now, strict=False))
+        if old != new and OTHER not in (old, new)
+    ]
+    worse = [seed for seed, _, new in changed if new == FAILS]
+    flips = len(worse) + sum(old == FAILS for _, old, _ in changed)
+    chance = sum(comb(flips, count) for count in range(len(worse), flips + 1)) / 2**flips
+    return worse if len(worse) == len(changed) or chance <= CHANCE_OF_FALSE_ALARM else []

@@ -1,0 +1,72 @@
+"""Repeats the real runs that showed a known finding, without the faults that its bug needs.
+
+A run with a kill and a pause is covered by a known bug that needs the kill, even if the pause caused its
+failure. Such a second bug shows again in the control, where nothing covers it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec import structs
+
+from ...simulation.edits import without_faults
+from .cases import RealCase
+from .follow_up import PlannedRun, for_a_plan
+
+if TYPE_CHECKING:
+    from ...findings.known import Marks
+    from ...findings.scope import Need
+    from ...spec.run_spec import RunSpec
+    from .progress import CaseRun
+
+CASES_FOR_A_CONTROL = 2
+"""So many new cases lie between two controls, so that a frequent bug takes at most a third of the runs."""
+
+
+class Control(NamedTuple):
+    """A run that is to be made, `without` some groups of faults."""
+
+    case: RealCase
+    planned: PlannedRun
+    without: Need
+
+    def with_seed(self, seed: int) -> Control:
+        """Return it under a seed of its own, since a search tells its runs apart by their seeds."""
+        planned = replace(self.planned, options=replace(self.planned.options, seed=seed))
+        return Control(replace(self.case, seed=seed), planned, self.without)
+
+
+class Controls:
+    """The controls that wait for their turn. Each need of a known finding has one, of its latest run."""
+
+    def __init__(self, marks: Marks) -> None:
+        self._marks = marks
+        self._waiting: dict[tuple[str, Need], Control] = {}
+        self._cases_since = CASES_FOR_A_CONTROL
+
+    def add(self, case_run: CaseRun, planned: PlannedRun, usual: RunSpec) -> None:
+        """Take note of a finished run. `usual` is any run of its system."""
+        if case_run.result.without:
+            return
+        self._cases_since += 1
+        case = case_run.case
+        plain = RealCase(case.seed, case.workload, case.nodes, case.settings, case.is_heavy, load=case.load)
+        for finding in case_run.findings:
+            scope = self._marks.scope_of(finding.id)
+            if scope is None or not self._marks.is_known(finding.id, finding.former_ids):
+                continue
+            for need in scope.needs or ():
+                plan = without_faults(structs.replace(usual, plan=planned.plan), need).plan
+                if plan.faults != planned.plan.faults:
+                    control = PlannedRun(for_a_plan(planned.options), plan)
+                    self._waiting[finding.id, need] = Control(plain, control, need)
+
+    def take(self, seconds: float) -> Control | None:
+        """Return the control that should be the next run, if one is due whose faults fit into `seconds`."""
+        fitting = [key for key, control in self._waiting.items() if control.planned.plan.duration <= seconds]
+        if not fitting or self._cases_since < CASES_FOR_A_CONTROL:
+            return None
+        self._cases_since = 0
+        return self._waiting.pop(fitting[0])
