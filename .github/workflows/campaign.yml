@@ -5,6 +5,7 @@ on:
   schedule:
     - cron: "17 3 * * *"
 permissions:
+  actions: read
   contents: read
 jobs:
   splitbrain:
@@ -14,16 +15,6 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - name: Look for the findings of the nights
-        id: cached
-        uses: actions/cache/restore@v6
-        with:
-          path: splitbrain-runs
-          key: splitbrain-campaign-20d332d2-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: |
-            splitbrain-campaign-20d332d2-
-            first-splitbrain-campaign-20d332d2
-          lookup-only: true
       - name: Restore the findings of the nights
         uses: actions/cache/restore@v6
         with:
@@ -40,13 +31,11 @@ jobs:
           pip install --no-cache-dir .
       - name: Check that the findings were restored
         env:
-          CACHED: ${{ steps.cached.outputs.cache-matched-key }}
+          GITHUB_TOKEN: ${{ github.token }}
           KEY: splitbrain-campaign-20d332d2-${{ github.run_id }}-${{ github.run_attempt }}
         run: |
-          if test -d splitbrain-runs; then echo "STORE_KEY=$KEY" >> "$GITHUB_ENV"
-          elif test -n "$CACHED"
-          then echo "::error title=The findings are missing::The store of the earlier nights is in the cache, but could not be downloaded. It is kept for the next night. If this happens again, delete that entry of the cache."; exit 1
-          else echo "::warning title=No findings of earlier nights::This job has no store of an earlier night, so it knows none of their findings and no baseline. That is as it should be only on the first night."; fi
+          test -d splitbrain-runs || splitbrain runs restore --store splitbrain-runs
+          test ! -d splitbrain-runs || echo "STORE_KEY=$KEY" >> "$GITHUB_ENV"
       - name: Run the campaign
         if: ${{ !cancelled() }}
         run: splitbrain campaign tests/campaign.toml --allow . --store splitbrain-runs --junit splitbrain.xml
@@ -54,7 +43,7 @@ jobs:
         if: ${{ !cancelled() }}
         run: |
           test ! -d splitbrain-runs || splitbrain runs prune --store splitbrain-runs --older-than 14d
-          splitbrain serve --store splitbrain-runs --html splitbrain-pages --allow .
+          splitbrain serve --store splitbrain-runs --html splitbrain-pages --allow . || test $? = 2
       - name: Mask secrets
         if: ${{ always() }}
         run: test ! -d splitbrain-runs || splitbrain runs mask --store splitbrain-runs

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
+from ..findings.scope import ANY
 from ..report.text import plural
 
 if TYPE_CHECKING:
@@ -59,6 +60,8 @@ def _earlier_rate(finding: Finding, test: str) -> tuple[int, int]:
     nights = [night for night in finding.nights[:-1] if test in night.rates]
     marked = finding.remark.marked_at
     accepted = [night for night in nights if datetime.fromisoformat(night.started) <= marked][-1:]
+    if finding.remark.settings == ANY:  # before the mark was widened, such runs were another finding
+        accepted = [night for night in accepted if night.rates[test][0]]
     later = [
         night for night in nights if datetime.fromisoformat(night.started) > marked and not night.is_doubted
     ]

@@ -141,19 +141,18 @@ def _explain(
 ) -> list[Undone]:
     """Shrink the findings that showed in a campaign where useful, and write a report on one run of each.
 
-    Findings of seeded bugs are left out, and at most `MAX_FINDINGS` are handled. Returns those for whose
+    Findings of seeded bugs are not shrunk, and at most `MAX_FINDINGS` are handled. Returns those for whose
     shrinking there was no time before the monotonic `deadline`.
     """
-    failing = [
-        finding for finding in findings if finding["change"] in FAILING and finding["state"] != "seeded"
-    ]
+    failing = [finding for finding in findings if finding["change"] in FAILING]
+    failing.sort(key=lambda finding: finding["state"] == "seeded")
     due = {}
     for finding in failing[:MAX_FINDINGS]:
         # The time of an earlier night may not have sufficed, and a small run is soon shown to be gone.
         is_small = Path(finding["replay"]).parent == campaign.store / SMALLEST
         has_shown_again = finding["id"] in finding["nights"][-1]["showed"]
         is_due = (has_shown_again or not is_small) if finding["simulated"] else finding["wanting"]
-        if is_due:
+        if is_due and finding["state"] != "seeded":
             due[finding["id"]] = finding["in_campaign"]["run"]
     undone = shrink_findings(campaign, due, shrink, deadline, tell)
     if failing:

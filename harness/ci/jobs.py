@@ -5,7 +5,8 @@ It then writes reports whatever the outcome, and fails by the exit codes of the 
 
 A push starts with an empty store and fixed seeds, so that only a change of the code changes its result. A
 night takes new seeds, and the store of the night before from the service's cache, and replays its open
-findings. It also searches on real processes, if a system can't be simulated.
+findings. If the cache has lost the store, it comes from the last artifact (`restore.py`). A night also
+searches on real processes, if a system can't be simulated.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ JOURNAL_DAYS = 14
 """Passing runs and the lines of campaigns are kept for so long. Failures stay."""
 _PRUNE_AND_EXPORT = (
     f"{IF_STORED} splitbrain runs prune --store {STORE} --older-than {JOURNAL_DAYS}d",
-    f"{EXPORT} --allow .",
+    f"{EXPORT} --allow . || test $? = {UNKNOWN}",  # a missing page is named, and changes no verdict
 )
 SINCE = f'--since "${{{BEGAN}:-1d}}"'
 EXCUSE = f"splitbrain findings excuse $? --store {STORE} {SINCE}"
@@ -72,10 +73,10 @@ TIME_LIMITS = {
     ),
 }
 """After how many minutes a service ends a job on its own runners, whatever its timeout, and what to do."""
-NO_STORE = (
-    "This job has no store of an earlier night, so it knows none of their findings and no baseline. "
-    "That is as it should be only on the first night."
-)
+ARTIFACT, ARCHIVE = "splitbrain", "splitbrain-results.tar.gz"
+"""The names of a job's artifact on GitHub, and of the one file in it."""
+RESTORE = f"test -d {STORE} || splitbrain runs restore --store {STORE}"
+GITLAB_TOKEN = "SPLITBRAIN_GITLAB_TOKEN"  # noqa: S105  the name of a variable
 
 
 class Tested(NamedTuple):
@@ -287,7 +288,7 @@ class CampaignJob(Job):
 
     @property
     def minutes(self) -> int:
-        """How long the job may take, with installing and replaying before, and shrinking after the runs."""
+        """How long the job may take, with installing, the campaign's last run, and the pages."""
         return 60 + math.ceil(self.seconds / 60) if self.seconds else GITHUB_MINUTES
 
     def command(self) -> tuple[str, ...]:

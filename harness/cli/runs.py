@@ -73,7 +73,11 @@ query_options: Callable[[Any], Any] = all_of(
     click.option(
         "--since", callback=moment, metavar="WHEN", help="Runs since a date, or in the last 12h, 7d, 4w."
     ),
-    click.option("--text", metavar="WORDS", help="Runs whose path or reason contains all these words."),
+    click.option(
+        "--text",
+        metavar="WORDS",
+        help="Runs with all these words in their path, title, reason, bugs or findings.",
+    ),
 )
 
 
@@ -188,6 +192,19 @@ def mask(store: Path) -> None:
     if not is_store(store):
         raise UsageError(f"{store} holds other files than runs, which would be changed too; name a store.")
     emit("\n".join(mask_folder(store, secrets_of(store)).sentences()) or f"{store} holds no known secret.")
+
+
+@runs.command()
+@store_option
+def restore(store: Path) -> None:
+    """In a nightly CI job whose cache is lost, get the store from an earlier night's artifact.
+
+    The jobs of `splitbrain ci` do that. The exit code is 2 if no store can be had, unless this is the first
+    night.
+    """
+    from ..ci.restore import restore as restore_store
+
+    emit(f"{store} is there, so nothing was restored." if store.exists() else restore_store(store))
 
 
 @runs.command()

@@ -124,6 +124,8 @@ class Query:
     """The earliest start, as ISO 8601 in UTC."""
     text: str | None = None
     """Words that each occur in one of the run's `SEARCHED` columns."""
+    paths: str | None = None
+    """The only runs to consider, as a list in JSON."""
 
     def words(self) -> dict[str, str]:
         """Return the fields that are set."""
@@ -151,6 +153,9 @@ class Query:
             struck = " AND ".join(f"{column} = ?" for column in given)
             parts.append(f"id IN (SELECT run FROM faults WHERE {struck})")  # noqa: S608  names of our own
             values += given.values()
+        if self.paths is not None:
+            parts.append("path IN (SELECT value FROM json_each(?))")
+            values.append(self.paths)
         if self.since is not None:
             parts.append("started >= ?")
             values.append(self.since)

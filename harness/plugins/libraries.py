@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from .allowed_code import code_files
-from .siblings import imports_of
+from .siblings import imports_of, is_installed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -30,7 +30,9 @@ _RECORDED_SOURCE = re.compile(r"^[^.].*\.py,\w+=[\w-]+", re.MULTILINE)
 def imported_distributions(files: Collection[Path]) -> list[metadata.Distribution]:
     """Return the installed Python packages that `files` import, sorted by name."""
     providers = cache(metadata.packages_distributions)  # it looks at every installed file
-    modules = _imported_names(files) - {file.stem for file in files}
+    # An installed module comes before a file with its name, so an adapter `consul.py` can import `consul`.
+    own = {file.stem for file in files}
+    modules = {name for name in _imported_names(files) if name not in own or is_installed(name)}
     found = {each.name: each for module in modules for each in _distributions_of(module, providers)}
     return [found[name] for name in sorted(found)]
 

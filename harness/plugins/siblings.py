@@ -32,7 +32,7 @@ def siblings_of(file: Path, root: Path) -> dict[str, Path]:
         for name in sorted({each.partition(".")[0] for each in imports_of(source)} - seen):
             seen.add(name)
             sibling = _find(name, folders)
-            if sibling is not None and not _is_installed(name):
+            if sibling is not None and not is_installed(name):
                 found[name] = sibling
                 waiting += code_files(sibling)
     return found
@@ -86,7 +86,7 @@ def _spec(name: str, folders: Sequence[Path]) -> ModuleSpec | None:
     return spec
 
 
-def _is_installed(name: str) -> bool:
+def is_installed(name: str) -> bool:
     """Return whether Python finds a module by itself, whatever the working directory."""
     path = sys.path if sys.flags.safe_path else sys.path[1:]
     others = (each for each in sys.meta_path if each is not _FINDER and hasattr(each, "find_spec"))

@@ -8,13 +8,21 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from ..errors import UsageError
-from ..findings.catalog import OPEN_STATES, Sighting
-from ..plugins.allowed_code import CODE, allowing
+from ..findings.catalog import CLOSED, OPEN_STATES, Sighting
 from ..store.directory import RunDirectory
 from .code_changes import changes_before, read_changes
 from .documents import typed
 from .documents.verdict import StoredVerdict
-from .findings import bisect_command, folder_of, heading_of, night_in_words, rows_of, sighting, state_of
+from .findings import (
+    allowing_code_of,
+    bisect_command,
+    folder_of,
+    heading_of,
+    night_in_words,
+    rows_of,
+    sighting,
+    state_of,
+)
 from .stored_story import read_story
 from .text import clock
 from .witness.page import Section, section_of
@@ -40,7 +48,11 @@ def finding_page_parts(store: Path, finding: Finding) -> dict[str, Any]:
         "heading": heading_of(finding),
         "id": finding.id,
         "state": state_of(finding),
-        "wanting": finding.state in OPEN_STATES,
+        "word": "invalid"
+        if finding.state in OPEN_STATES
+        else "valid"
+        if finding.state in CLOSED
+        else "unknown",
         "sentence": violation.witness.summary if violation else finding.sentence,
         "facts": [("ID", finding.id), *(row for row in rows_of(finding) if row[0] != "state")],
         "violation": violation,
@@ -88,7 +100,7 @@ def _commands(store: Path, finding: Finding, folder: Path | None) -> Iterator[tu
     They include the option that allows running the stored code, since a page is often read on a machine that
     has never allowed it.
     """
-    allowed = allowing([str(folder / CODE)] if folder and (folder / CODE).is_dir() else [])
+    allowed = allowing_code_of(folder) if folder else []
 
     def command(verb: str, *words: object) -> str:
         return shlex.join(["splitbrain", verb, *map(str, words)])

@@ -50,11 +50,12 @@ def state_of(finding: Finding) -> str:
     why = f" ({remark.why})" if remark.why else ""
     gone = last_gone(finding.nights)
     gone_at = sighting(Sighting(gone.started, gone.revision)) if gone else ""
+    fixed_on = f" on {remark.fixed_at:%Y-%m-%d}" if remark.fixed_at else ""
     after = f"its fix in {remark.fixed_by}" if remark.fixed_by else f"it was gone on {gone_at}"
     state = {
         "known": f"known until {remark.known_until}{why}",
         "overdue": f"was known until {remark.known_until}{why}",
-        "fixed": f"fixed by {remark.fixed_by}",
+        "fixed": f"fixed by {remark.fixed_by}{fixed_on}{why}",
         "gone": f"gone since {gone_at}",
         "returned": f"returned after {after}",
         "seeded": f"caused by the seeded bug {', '.join(finding.bugs)}",

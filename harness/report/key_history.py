@@ -81,7 +81,7 @@ def render_key_history(document: KeyHistory | Json) -> str:
         who = f"{printable(str(op.node or '')):<8}{op.process!s:>7}  {op.position:>8}"
         label = label_of(replace(op, key=None)) + ("" if op.error is None else f"  ({op.error})")
         rows.append((op.time or 0.0, f"{times}  {who}  {op.status:<7}  {printable(label)}"))
-    for fault in document.faults:
+    for fault in sorted(document.faults, key=lambda fault: fault.began or 0.0):
         name = printable(f"{fault.fault} ({fault.effect})")
         changes = ((fault.began, "begins"), (fault.ended, "ends"))
         rows += [(time, f"{_time(time)}  ** {name} {verb}") for time, verb in changes if time is not None]

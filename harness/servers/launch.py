@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import glob
 import os
 from collections import Counter
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
@@ -165,7 +166,7 @@ def _launch(adapter: Servers, node: ServerNode, restarted: ServerNode, build: di
         "user": role.user,
         "build": build,
         "packages": dict(system.packages),
-        "path": list(system.path),
+        "path": [_beside_adapter(system, pattern) for pattern in system.path],
         "faults": _fault_commands(adapter, node),
     }
     if build.get("keeps_owners"):
@@ -236,3 +237,12 @@ def error_text(error: BaseException, scrub: Callable[[object], str] = str) -> st
     """Name an exception on one line of limited length. `scrub` takes passwords out before the cut."""
     message = " ".join(scrub(error).split())[:300]
     return f"{type(error).__name__}: {message}" if message else type(error).__name__
+
+
+def _beside_adapter(system: type[Servers], pattern: str) -> str:
+    """Return an entry of an adapter's `path` as an absolute pattern. A relative one begins at the adapter."""
+    if pattern.startswith(("/", "$")):
+        return pattern
+    if pattern.startswith("~"):
+        return str(Path(pattern).expanduser())
+    return os.path.normpath(Path(glob.escape(str(Path(source_of(system)).absolute().parent)), pattern))

@@ -21,12 +21,13 @@ TRIES = 3
 
 
 def harmful_files(
-    fails_losing: Callable[[Sequence[str]], bool | None], lost: Sequence[str]
+    fails_losing: Callable[[Sequence[str]], bool | None], lost: Sequence[str], *, suffices: str = ""
 ) -> list[str] | None:
     """Find the files whose lost data causes a failure, and return as few of their patterns as possible.
 
     `lost` has the patterns of all files that lost data, the best guess first. `fails_losing(patterns)` runs
     the plan so that only those files lose data, and returns None if that decided nothing.
+    `suffices` is a pattern whose loss alone has already made the plan fail.
 
     The result is None if no patterns were shown to suffice, and empty if the plan fails with no loss at all.
     """
@@ -36,6 +37,8 @@ def harmful_files(
             return None
         if failed:
             return []
+    if suffices:
+        return [suffices]
     shown = None
     candidates = list(lost)
     while True:

@@ -1,11 +1,12 @@
 """Shrinks the fault plan of a run that can't be simulated, by running it repeatedly.
 
-A real run doesn't repeat exactly, so one pass proves little and one failure may be chance. So the original
-plan is run first, until it fails again. If it keeps passing, a smaller plan would hardly do better, so none
-is tried, unless it can aim at a single crash point or message. The search then has two phases. First it
-accepts any smaller plan that fails: fewer faults, then fewer nodes hit, then shorter faults. Then it measures
-the result on fresh runs, and returns to a larger plan if fewer than half of them fail. Only the fresh runs
-are reported, since the runs that selected a plan are biased.
+A real run doesn't repeat exactly, so one pass proves little and one failure may be chance. The fault that the
+verdict names is tried first, alone. If that passes, the original plan is run until it fails again. If it
+keeps passing, a smaller plan would hardly do better, so none is tried, unless it can aim at a single crash
+point or message. The search then has two phases. First it accepts any smaller plan that fails: fewer faults,
+then fewer nodes hit, then shorter faults. Then it measures the result on fresh runs, and returns to a larger
+plan if fewer than half of them fail. Only the fresh runs are reported, since the runs that selected a plan
+are biased.
 """
 
 from __future__ import annotations
@@ -93,13 +94,13 @@ class PlanShrinker:
 
     def shrink(self, plan: Plan) -> ShrunkPlan:
         """Return the smallest plan that fails in at least half of its runs, or else the most reliable one."""
-        load_alone = self._failing_load(plan)
-        original = (0, 0) if load_alone else self._first_failure(plan)
+        guess = self._failing_load(plan) or self._failing_suspect(plan)
+        original = (0, 0) if guess else self._first_failure(plan)
         if original == (0, ORIGINAL_TRIES) and not self.points:
             original = self._rare_failure(plan)
             if not original[0]:
                 return ShrunkPlan(plan, *original, self._runs, complete=False, original=original)
-        found = [plan, load_alone] if load_alone else [plan]
+        found = [plan, guess] if guess else [plan]
         results: list[ShrunkPlan] = []
         while found:
             complete = self._search(found)
@@ -134,6 +135,12 @@ class PlanShrinker:
             if self._has_room(load_alone) and self._run(load_alone):
                 return load_alone
         return None
+
+    def _failing_suspect(self, plan: Plan) -> Plan | None:
+        """Return the plan with only the fault that the verdict names, if that shows the violation."""
+        alone = suspect_alone(plan, self.suspects, self.recovery)
+        is_worth_a_run = alone is not None and len(plan.faults) > 1 and not self.points
+        return alone if alone and is_worth_a_run and self._has_room(alone) and self._run(alone) else None
 
     def _first_failure(self, plan: Plan) -> tuple[int, int]:
         """Run a plan until it fails, within a third of the budget. Return the counts of failures and runs."""
@@ -238,6 +245,12 @@ class PlanShrinker:
         return self._took.get(repr(plan), plan.duration + (0.0 if plan.paced else plan.recovery))
 
 
+def suspect_alone(plan: Plan, suspects: Sequence[str], gap: float) -> Plan | None:
+    """Return `plan` with only the first of the faults whose ids are in `suspects`, or None without one."""
+    kept = [fault for fault in plan.faults if fault.id in suspects[:1]]
+    return compact(plan, kept, gap) if kept else None
+
+
 def _ids(plan: Plan) -> frozenset[str]:
     return frozenset(fault.id for fault in plan.faults)
 
@@ -284,7 +297,7 @@ def _until(fault: PlannedFault) -> float | None:
 
 
 def _milder(plan: Plan) -> Iterator[Plan]:
-    """Yield plans in which one fault hits one node instead of several, or lasts half as long."""
+    """Yield plans in which one fault hits one node instead of several, or is shorter."""
     if not plan.faults and plan.duration > 2 * LEAD_IN:
         yield replace(plan, duration=round(plan.duration / 2, 3))
     for fault in plan.faults:
@@ -300,7 +313,9 @@ def _milder(plan: Plan) -> Iterator[Plan]:
                 halfway = round((fault.instant + until) / 2, 3)
                 changed.append(replace(fault, when=replace(fault.when, until=halfway)))
         elif fault.lasts >= 2 * SHORTEST:
-            changed.append(replace(fault, lasts=round(fault.lasts / 2, 3)))
+            # Many bugs need only the fault's start, and then one step saves all the halving.
+            lengths = dict.fromkeys((SHORTEST, round(fault.lasts / 2, 3)))
+            changed += [replace(fault, lasts=lasts) for lasts in lengths]
         for variant in changed:
             yield compact(
                 plan, [variant if other is fault else other for other in plan.faults], plan.duration

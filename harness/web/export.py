@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from hashlib import sha256
 from html import escape, unescape
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import UsageError
 from ..store.masking import mask_page
@@ -27,13 +27,21 @@ LINK = re.compile(r'href="(/[^"]*)"')
 MAX_FILE_NAME_CHARS = 80
 
 
-def export(site: Site, folder: Path, progress: Callable[[int], None]) -> int:
-    """Write every page that the first one leads to into a folder; return how many there are.
+class Exported(NamedTuple):
+    """How many `pages` were written, and why each of the `missing` ones could not be made, by its address."""
+
+    pages: int
+    missing: dict[str, str]
+
+
+def export(site: Site, folder: Path, progress: Callable[[int], None]) -> Exported:
+    """Write every page that the first one leads to into a folder. For a missing one, a page says why.
 
     Raises:
         UsageError: the folder can't be written, or a file in it would be replaced that is not ours.
     """
     done: dict[str, str] = {}
+    missing: dict[str, str] = {}
     waiting = ["/"]
 
     def to_files(text: str) -> str:
@@ -51,10 +59,12 @@ def export(site: Site, folder: Path, progress: Callable[[int], None]) -> int:
             text = mask_page(rewrite_links(address, page.text, to_files), site.secrets)
             content = page.download or text.encode("utf-8", "replace")
             write_output(folder / done[address], content, RUN_ARCHIVE if page.download else PAGE)
+            if not page.is_ok:
+                missing[address] = page.reason
             progress(len(done))
     except OSError as error:
         raise UsageError(f"The pages can't be written to {folder}: {error.strerror}.") from error
-    return len(done)
+    return Exported(len(done) - len(missing), missing)
 
 
 def file_of(address: str) -> str:

@@ -63,6 +63,16 @@ def write_pages(store: Path, summary: Mapping[str, Any]) -> None:
             replace_file(store / _file_of(address), content)
 
 
+def renew_finding_page(store: Path, finding: str) -> None:
+    """Write the page of a finding again if a campaign has left one, so that it shows a new mark."""
+    address = f"/finding/{quote(finding)}"
+    if (file := store / _file_of(address)).is_file():
+        page = Site(store, static=True, layout="base.html").page(address)
+        if page.is_ok:
+            with suppress(UsageError):  # the page says when it was written
+                replace_file(file, _linked(page.text, address, (), store))
+
+
 def _file_of(address: str) -> str:
     kind, _, name = address.strip("/").partition("/")
     return FILES[kind].format(unquote(name)) if name and kind in FILES else ""

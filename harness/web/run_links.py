@@ -15,6 +15,12 @@ if TYPE_CHECKING:
 LINKS = re.compile(r'<nav class="site" id="links".*?</nav>\n', re.DOTALL)
 
 
+class OwnPage(str):
+    """The text of a page at a run's address that is wholly ours, since it says why the run can't be shown."""
+
+    __slots__ = ()
+
+
 def with_links(page: str, links: Sequence[tuple[str, str]]) -> str:
     """Return a run's page with these links, each a name and an address, in place of any that it has."""
     anchors = "".join(f'<a href="{escape(address)}">{escape(name)}</a>' for name, address in links)
@@ -25,6 +31,6 @@ def with_links(page: str, links: Sequence[tuple[str, str]]) -> str:
 
 def rewrite_links(address: str, page: str, rewrite: Callable[[str], str]) -> str:
     """Rewrite the part of a page that has our links. The rest of a run's page may be anybody's."""
-    if not address.startswith("/run/"):
+    if not address.startswith("/run/") or isinstance(page, OwnPage):
         return rewrite(page)
     return LINKS.sub(lambda found: rewrite(found[0]), page, count=1)

@@ -10,13 +10,15 @@ the store. A run that contains a symbolic link is refused, since the link could 
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 import time
-from dataclasses import fields
+from dataclasses import fields, replace
 from datetime import UTC, datetime
 from functools import cached_property
 from http import HTTPStatus
+from math import ceil
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
@@ -27,15 +29,15 @@ from ..findings.index_rows import PLANNED
 from ..findings.lookup import find, runs_of
 from ..plugins import registry
 from ..report.finding_page import finding_page_parts, folder_in_store
-from ..report.findings import heading_of, rate_of, state_of
+from ..report.findings import allowing_code_of, allowing_its_code, heading_of, rate_of, settings_of, state_of
 from ..report.pages import render
 from ..report.run_page import report_page
 from ..report.runs import NOT_PASSED, describe, differences, verdict_of, what
 from ..report.trends import draw_nights, draw_trends
 from ..spec.sharing import secrets_of, zipped
 from ..store.directory import RunDirectory
-from .campaigns import campaign_page, campaigns, nights_by_plan
-from .run_links import with_links
+from .campaigns import campaign_page, campaigns, last_campaign, nights_by_plan
+from .run_links import OwnPage, with_links
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -50,7 +52,8 @@ STATIC_PAGE_RUNS = 1_000
 MAX_OVERVIEW_ROWS = 10
 MAX_RUN_MARKS = 24
 """Runs of each system that the first page shows as marks, the newest at the right."""
-QUERY_FIELDS = tuple(field.name for field in fields(Query))
+QUERY_FIELDS = tuple(field.name for field in fields(Query) if field.name != "paths")
+MAX_PAGE_DIGITS = 20
 
 
 class Page(NamedTuple):
@@ -59,6 +62,8 @@ class Page(NamedTuple):
     status: HTTPStatus
     text: str
     download: bytes = b""
+    reason: str = ""
+    """Why the page could not be made."""
 
     @property
     def is_ok(self) -> bool:
@@ -117,7 +122,8 @@ class Site:
         return render(template, title=title, store=str(self.store), static=self.static, **more)
 
     def _error_page(self, status: HTTPStatus, reason: str) -> Page:
-        return Page(status, self._render("error.html", status.phrase, reason=reason))
+        title = status.phrase if status == HTTPStatus.NOT_FOUND else "This page can't be shown"
+        return Page(status, OwnPage(self._render("error.html", title, reason=reason)), reason=reason)
 
     # Pages.
 
@@ -126,12 +132,13 @@ class Site:
         unstored = index.count_unstored()
         systems = sorted({system for system, _ in (*counts, *unstored)})
         verdicts = [each for each in VERDICTS if any(verdict == each for _, verdict in counts)]
-        found = self._found(index)[:MAX_OVERVIEW_ROWS]
+        all_found, trouble = self._found_or_why_not(index)
+        found = all_found[:MAX_OVERVIEW_ROWS]
         failures = [
             run
             for verdict in ("invalid", "damaged")
             for run in index.find(Query(verdict=verdict), limit=MAX_OVERVIEW_ROWS)
-            if not run["finding"]  # the others are listed as findings
+            if trouble or not run["finding"]  # the others are listed as findings
         ]
         return self._render(
             "overview.html",
@@ -158,11 +165,19 @@ class Site:
             ],
             failures=[self._row(index, each) for each in failures],
             found=[finding_row(each) for each in found],
-            last_night=next(iter(campaigns(self.store)), None),
+            trouble=trouble,
+            last_night=last_campaign(self.store, all_found),
         )
 
     def _found(self, index: Index) -> list[Finding]:
         return findings(index, datetime.now(UTC).date())
+
+    def _found_or_why_not(self, index: Index) -> tuple[list[Finding], str]:
+        """Return the findings, or none and the reason, for a page that is of use without them."""
+        try:
+            return self._found(index), ""
+        except UsageError as error:
+            return [], str(error)
 
     def _findings(self, index: Index, _asked: object) -> str:
         found = [finding_row(each) for each in self._found(index)]
@@ -175,6 +190,7 @@ class Site:
             "finding.html",
             heading_of(finding),
             layout=self._layout,
+            snapshot=f"{datetime.now(UTC):%Y-%m-%d %H:%M} UTC" if self.static else "",
             **finding_page_parts(self.store, finding),
             runs=[
                 self._row(index, each)
@@ -198,10 +214,15 @@ class Site:
     def _runs(self, index: Index, asked: Sequence[tuple[str, str]]) -> str:
         given = {name: value for name, value in asked if value and name in QUERY_FIELDS}
         query = Query(**given)
-        number = max(1, *(int(value) for name, value in asked if name == "page" and value.isdecimal()), 1)
+        # The ID of a finding may be longer than the one that its runs have, or be that of a merge.
+        if query.text and query.text.strip() in {finding.id for finding in self._found_or_why_not(index)[0]}:
+            paths = index.ask("SELECT path FROM found WHERE finding = ?", [query.text.strip()])
+            query = replace(query, text=None, paths=json.dumps([row["path"] for row in paths]))
         size = STATIC_PAGE_RUNS if self.static else PAGE_RUNS
         counted = index.count(query, "verdict")
         total = sum(counted.values())
+        wanted = dict(asked).get("page", "")[:MAX_PAGE_DIGITS]
+        number = max(1, min(int(wanted) if wanted.isdecimal() else 1, ceil(total / size)))
         shown = index.find(query, limit=size, offset=(number - 1) * size)
         everything = index.count(Query(), "system")
         return self._render(
@@ -233,6 +254,7 @@ class Site:
         }
 
     def _row(self, index: Index, run: Mapping[str, Any]) -> dict[str, Any]:
+        folder = self.store / run["path"]
         bad = run["verdict"] in NOT_PASSED
         passed = self._last_pass(index, run) if bad and run["verdict"] != "damaged" else None
         return {
@@ -242,7 +264,7 @@ class Site:
             "heading": run["heading"],
             "reason": run["reason"],
             "passed": link("compare", run=[run["path"], passed["path"]]) if passed else "",
-            "command": shlex.join(["splitbrain", "replay", f"{self.store}/{run['path']}"])
+            "command": shlex.join(["splitbrain", "replay", str(folder), *allowing_code_of(folder)])
             if run["verdict"] in ("invalid", "unknown", "missed")
             else "",
         }
@@ -273,9 +295,10 @@ class Site:
 
     def _run(self, index: Index, path: str) -> str:
         page = report_page(self._directory(index, path))
-        found = self._found(index)
-        links = [("overview", "/")] if self._layout == "site.html" else []
-        names = {row["finding"] for row in index.ask("SELECT finding FROM found WHERE path = ?", [path])}
+        found, _ = self._found_or_why_not(index)
+        links = [("overview", "/"), ("runs", "/runs")] if self._layout == "site.html" else []
+        rows = index.ask("SELECT finding FROM found WHERE path = ?", [path]) if found else []
+        names = {row["finding"] for row in rows}
         links += [(f"finding {each.id}", f"/finding/{quote(each.id)}") for each in found if each.id in names]
         replayed_in = {night.campaign for each in found for night in each.nights if night.where == path}
         links += [
@@ -288,7 +311,7 @@ class Site:
     def _compare(self, index: Index, asked: Sequence[tuple[str, str]]) -> str:
         paths = [value for name, value in asked if name == "run"]
         if len(paths) != 2:
-            raise LookupError("Choose two runs to compare.")
+            raise UsageError(f"A comparison takes two runs, not {len(paths)}. Go back, and select two.")
         directories = [self._directory(index, each) for each in paths]
         found = differences(
             *(describe(each.read("run.json"), each.read("verdict.json")) for each in directories)
@@ -346,7 +369,8 @@ def finding_row(finding: Finding) -> dict[str, Any]:
         "wanting": finding.state in OPEN_STATES,
         "rate": rate_of(finding),
         "sentence": finding.sentence,
-        "command": finding.command,
+        "command": shlex.join([*shlex.split(finding.command), *allowing_its_code(finding)]),
+        "settings": settings_of(finding),
     }
 
 

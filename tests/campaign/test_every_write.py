@@ -1,8 +1,9 @@
 """A short night is killed, or finds its disk full, at each of its writes. Then each of its files is damaged.
 
 Whatever happens, no mark is lost, no traceback is printed, the night is not green, and the next one runs.
-Each command runs in a fork, in which an audit hook sees every change that Python makes to the project's folder.
-SQLite writes past that hook, so its index is only damaged here. `tests/findings/test_index.py` has more on it.
+Each command runs in a fork, in which an audit hook sees every change that Python makes to the project's
+folder. SQLite writes past that hook, so its index is only damaged here. `tests/findings/test_index.py` has
+more on it.
 """
 
 import errno
@@ -53,7 +54,7 @@ class Trouble:
         os.write = self._write_line
 
     def _is_ours(self, path):
-        if isinstance(path, int) or not (whole := os.path.abspath(path)).startswith(self._top):
+        if isinstance(path, int) or not (whole := str(Path(os.fsdecode(path)).absolute())).startswith(self._top):
             return False
         return "__pycache__" not in whole
 
@@ -70,7 +71,7 @@ class Trouble:
             self._step(lambda: None)  # a full disk allows these
 
     def _write_line(self, descriptor, data):
-        if self._is_ours(os.readlink(f"/proc/self/fd/{descriptor}")) and data.startswith(b"{"):
+        if self._is_ours(Path(f"/proc/self/fd/{descriptor}").readlink()) and data.startswith(b"{"):
             self._step(lambda: self._write(descriptor, data[: len(data) // 2]))
         return self._write(descriptor, data)
 
@@ -106,7 +107,7 @@ def in_a_fork(*commands, trouble=lambda: None):
         return code, output.read()
 
 
-def one_process(job, _jobs, lost):  # noqa: ARG001  as `Pool` is called
+def one_process(job, _jobs, lost):
     return nullcontext(SimpleNamespace(results=lambda numbers: ((n, job.carry_out(n)) for n in numbers)))
 
 
@@ -151,7 +152,9 @@ def test_trouble_at_any_write_loses_no_mark_and_stops_no_later_night(fresh, kind
         if "[trouble]" not in printed:
             break
         told = f"After write {write}:\n{printed}"
-        assert (code in ((KILLED,) if kind == "kill" else (1, 2)), "Traceback" in printed) == (True, False), told
+        assert (code in ((KILLED,) if kind == "kill" else (1, 2)), "Traceback" in printed) == (True, False), (
+            told
+        )
         assert code == 1 or "still failing" not in printed or kind == "kill", told
         check_next_night(told)
     assert write > 2 * PARTS
@@ -159,22 +162,30 @@ def test_trouble_at_any_write_loses_no_mark_and_stops_no_later_night(fresh, kind
 
 
 def kinds_of_file():
-    """Return a file of each name in the store, and of each folder's kind. The user's marks are not among them."""
-    files = sorted(path for path in Path("store").rglob("*") if path.is_file() and path.name != "findings.toml")
+    """Return one file of each name in each folder of the store, except for the user's marks."""
+    files = sorted(
+        path for path in Path("store").rglob("*") if path.is_file() and path.name != "findings.toml"
+    )
     return list({(path.parts[1], path.name): path for path in files}.values())
 
 
 DAMAGES = {
     "emptied": lambda _: b"",
     "halved": lambda content: content[: len(content) // 2],
-    "zeroed in part": lambda content: content[: len(content) // 3].ljust(2 * len(content) // 3, b"\0")
-    + content[2 * len(content) // 3 :],
+    "zeroed in part": lambda content: (
+        content[: len(content) // 3].ljust(2 * len(content) // 3, b"\0") + content[2 * len(content) // 3 :]
+    ),
     "not UTF-8": lambda content: content.replace(b"n", b"\xff"),
     "an empty object": lambda _: b"{}\n",
     "a list": lambda _: b"[1]\n",
     "removed": None,
 }
-READERS = (["findings"], ["runs"], ["serve", "--html=../pages", "--allow=."], ["runs", "prune", "--older-than=1m"])
+READERS = (
+    ["findings"],
+    ["runs"],
+    ["serve", "--html=../pages", "--allow=."],
+    ["runs", "prune", "--older-than=1m"],
+)
 
 
 @pytest.mark.sampled(1)

@@ -322,8 +322,9 @@ class Week(RuleBasedStateMachine):
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-def test_a_mark_makes_a_night_green_until_its_bug_has_company_or_has_returned(folder):
+def test_a_mark_makes_a_night_green_until_its_bug_has_company_or_has_returned(folder, monkeypatch):
     """Unlike the drawn weeks, this one has the processes and the thoroughness of a user's nights."""
+    let_short_nights_pass(monkeypatch)
     week = Week(folder, Counter())
     codes = []
     for bugs in ({"forgets"}, {"forgets"}, {"forgets", "hangs"}, set(), {"forgets"}):

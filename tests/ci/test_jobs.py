@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from splitbrain.ci.jobs import RESTORE
 from splitbrain.main import main
 from tests.end_to_end.service import rule_that_applies
 
@@ -98,7 +99,7 @@ def commands_of(service, text):
     if service == "gitlab":
         return job["splitbrain"]["script"]
     lines = (line for step in job["jobs"]["splitbrain"]["steps"] for line in step.get("run", "").splitlines())
-    return [line for line in lines if not line.startswith(("git config ", "if ", "elif ", "then ", "else "))]
+    return [line for line in lines if not line.startswith(("git config ", RESTORE)) and "STORE_KEY" not in line]
 
 
 def calls_of(commands):
@@ -186,7 +187,7 @@ def test_a_path_reaches_the_command_as_it_is_and_is_no_expression(written, tmp_p
     (tmp_path / name).mkdir()
     shutil.copy(tmp_path / "binary", tmp_path / name)
     text = written(service, f"{tmp_path}/{name}/binary", "--install", f"./{name}").out
-    ours = r"\$\{\{ (!cancelled|always|github\.|steps\.cached\.|env\.STORE_KEY).*? \}\}"
+    ours = r"\$\{\{ (!cancelled|always|github\.|env\.STORE_KEY).*? \}\}"
     assert not re.search(r"\$\{\{|\$\[\[", re.sub(ours, "", text))
     pip, run, *_ = calls_of(commands_of(service, text))
     assert (pip[-1], run[:3]) == (f"./{name}", ["splitbrain", "run", f"./{name}/binary"])
@@ -282,7 +283,8 @@ def test_a_job_for_a_plan_allows_no_program_that_only_the_plan_names(written, tm
 @pytest.mark.slow
 def test_what_the_job_of_a_campaign_runs_works_and_its_canary_is_no_failure(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}:/usr/bin:/bin")
-    (tmp_path / "night.toml").write_text('runs = 5\nseed = 0\nshrink = 0\n[[tests]]\nsystem = "kv"\n')
+    (tmp_path / "night.toml").write_text('runs = 100\nseed = 0\nshrink = 0\n[[tests]]\nsystem = "kv"\n')
+    Path("splitbrain-runs").mkdir()  # as the cache does
     assert main(["ci", "github", "night.toml", *INSTALL, "--", "--jobs", "1"]) == 0
     _pip, *commands = commands_of("github", Path(".github/workflows/splitbrain-campaign.yml").read_text())
     subprocess.run(["/bin/sh", "-ec", "\n".join(commands)], capture_output=True, check=True)
@@ -425,3 +427,9 @@ def test_a_job_masks_its_store_and_has_no_secret_setting_in_its_file(written, se
     assert "hunter-2" not in job
     assert "as the secret SPLITBRAIN_SECRET_PASSWORD" in warnings
     assert job.index("runs mask") < job.index("cache/save" if service == "github" else "artifacts:")
+
+
+def test_a_job_installs_a_library_that_has_the_name_of_the_adapters_file(capsys):
+    Path("click.py").write_text(SERVER)
+    assert main(["ci", "github", "./click.py:Db", *INSTALL, "--output", "-"]) == 0
+    assert " click==" in capsys.readouterr().out

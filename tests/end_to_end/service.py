@@ -1,7 +1,7 @@
 """Runs a job that `splitbrain ci` wrote, as far as GitHub or GitLab would differ from one shell script.
 
 Each job gets a fresh checkout in a new place, and an empty home. All that it has of earlier jobs is the
-cache.
+cache, and their artifacts.
 """
 
 import re
@@ -13,6 +13,7 @@ from string import Template
 
 import yaml
 
+from tests.ci.service_api import TOKEN, serving
 from tests.end_to_end.desk import Desk
 
 GIT = "git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false"
@@ -33,6 +34,8 @@ class Service:
     folder: Path
     jobs: int = 0
     caches: dict = field(default_factory=dict)
+    artifacts: list = field(default_factory=list)
+    """The event of each job, and its zip file unless that has expired."""
 
     def __post_init__(self):
         self.repository = Desk(self.folder / "repository", self.folder / "home")
@@ -53,12 +56,14 @@ class Service:
         assert desk.shell(f"git clone -q --depth 1 file://{self.repository.folder} .").returncode == 0
         (file,) = (*desk.folder.glob(".github/workflows/*.yml"), *desk.folder.glob(".gitlab-ci.yml"))
         carry_out = self._gitlab if file.name == ".gitlab-ci.yml" else self._github
-        is_green, log, kept = carry_out(desk, yaml.safe_load(file.read_text()), event)
+        with serving(carry_out.__name__.lstrip("_"), self.artifacts) as self.api:
+            is_green, log, kept = carry_out(desk, yaml.safe_load(file.read_text()), event)
         for name in kept:
             assert (desk.folder / name).exists(), log
             _copy(desk.folder / name, place / "kept" / name)
         # GitHub's zip file has copies in place of links, and no permissions.
         shutil.unpack_archive(shutil.make_archive(place / "kept", "zip", place / "kept"), place / "artifact")
+        self.artifacts.append((event, place / "kept.zip"))
         for archive in (place / "artifact").glob("*.tar.gz"):
             assert desk.shell(f"tar -xf '{archive}' -C '{archive.parent}'").returncode == 0
         shutil.rmtree(desk.folder)
@@ -81,10 +86,7 @@ class Service:
             action = step.get("uses", "").partition("@")[0]
             if action == "actions/cache/restore":
                 key = self._newest(given["restore-keys"].split())
-                if given.get("lookup-only"):
-                    self.context[f"steps.{step['id']}.outputs.cache-matched-key"] = key
-                else:
-                    self._restore(key, desk.folder / given["path"])
+                self._restore(key, desk.folder / given["path"])
             elif action == "actions/cache/save":
                 key = self._evaluate(given["key"], event)
                 if key not in self.caches:  # GitHub replaces no entry
@@ -96,7 +98,7 @@ class Service:
                 )
             elif "run" in step and step["name"] != "Install":
                 own = {name: self._evaluate(value, event) for name, value in step.get("env", {}).items()}
-                done = desk.shell(step["run"], GITHUB_ENV=str(added), **variables, **own)
+                done = desk.shell(step["run"], GITHUB_ENV=str(added), **self.api, **variables, **own)
                 variables |= dict(line.split("=", 1) for line in added.read_text().splitlines())
                 self.context |= {f"env.{name}": value for name, value in variables.items()}
                 is_green = is_green and not done.returncode
@@ -115,7 +117,7 @@ class Service:
         for theirs, ours in IN_PYTHON.items():
             expression = expression.replace(theirs, ours)
         names = {"event_name": event, "run_id": 9000 + self.jobs, "run_number": self.jobs, "run_attempt": 1}
-        return eval(expression.strip(), {"format": str.format, "true": True, **names})
+        return eval(expression.strip(), {"format": str.format, "true": True, "token": TOKEN, **names})
 
     def _gitlab(self, desk, jobs, event):
         (job,) = jobs.values()
@@ -131,7 +133,7 @@ class Service:
 
         for cache in job["cache"]:
             self._restore(self._newest([fill(cache["key"])]), desk.folder / cache["paths"][0])
-        done = desk.shell("\n".join(job["script"][1:]), CI_PIPELINE_SOURCE=event, **variables)
+        done = desk.shell("\n".join(job["script"][1:]), CI_PIPELINE_SOURCE=event, **self.api, **variables)
         for cache in job["cache"]:
             if fill(cache["policy"]) != "pull" and (cache["when"] == "always" or not done.returncode):
                 self._save(fill(cache["key"]), desk.folder / cache["paths"][0])

@@ -58,6 +58,11 @@ def night(service, system, *, runs, seed=0, faults=None):
     return job, {**summary, "commit": commit}
 
 
+def is_clean(summary):
+    """Return whether nothing but its few runs keeps a night from passing."""
+    return summary["exit_code"] == 2 and all("too few" in doubt for doubt in summary["doubts"])
+
+
 def changes(summary):
     return {each["change"] for each in summary["findings"]}
 
@@ -76,7 +81,7 @@ def test_a_regression_of_raft_is_new_then_still_failing_then_gone(tmp_path):
     package = service.repository.folder / "myraft"
     rule = "(self.log.last_term, self.log.last_index)\n"
     regression = "(self.log.base_term, self.log.base_index)\n"
-    assert night(service, system, runs=1)[0].is_green
+    assert is_clean(night(service, system, runs=1)[1])
 
     change(package / "election.py", f">= {rule}", f">= {regression}")
     for name, old, new in HARMLESS:
@@ -92,7 +97,7 @@ def test_a_regression_of_raft_is_new_then_still_failing_then_gone(tmp_path):
 
     change(package / "election.py", f">= {regression}", f">= {rule}")
     job, third = night(service, system, runs=1, seed=2000)
-    assert (job.is_green, changes(third)) == (True, {"gone"}), job.log
+    assert (is_clean(third), changes(third)) == (True, {"gone"}), job.log
 
 
 @pytest.fixture(scope="module")
@@ -114,7 +119,7 @@ def nights(tmp_path_factory):
 
 @pytest.mark.slow
 def test_a_finding_is_new_still_failing_gone_and_returned(nights):
-    told = [(job.is_green, *changes(summary)) for job, summary in nights]
+    told = [(is_clean(summary), *changes(summary)) for _, summary in nights]
     assert told == [(True,), (False, "new"), (False, "still failing"), (True, "gone"), (False, "returned")]
     (finding,) = nights[-1][1]["findings"]
     assert [each["revision"] for each in finding["nights"]] == [
@@ -127,15 +132,16 @@ def test_a_finding_is_new_still_failing_gone_and_returned(nights):
 @pytest.mark.slow
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize(
-    ("provider", "trouble", "told", "is_green"),
+    ("provider", "trouble", "has_expired", "told"),
     [
-        ("github", {"failed_downloads": 1}, "::error title=The findings are missing", False),
-        ("github", {"is_cache_down": True}, "::warning title=No findings of earlier nights", True),
-        ("gitlab", {"failed_downloads": 1}, "still failing", False),
+        ("github", {"is_cache_down": True}, False, "was restored from the artifact"),
+        ("github", {"failed_downloads": 1}, True, "No artifact of theirs is left"),
+        ("gitlab", {"failed_downloads": 1}, True, "still failing"),
+        ("gitlab", {"is_cache_down": True}, False, "was restored from the artifact"),
     ],
 )
 def test_a_night_without_its_cache_says_so_and_the_next_still_has_the_findings(
-    tmp_path, provider, trouble, told, is_green
+    tmp_path, provider, trouble, has_expired, told
 ):
     service = Service(tmp_path)
     system = write_system(service.repository.folder, "package", NODE)
@@ -143,11 +149,14 @@ def test_a_night_without_its_cache_says_so_and_the_next_still_has_the_findings(
     plan.write_text(f'runs = 1\nseed = 0\nshrink = 0\n[[tests]]\nsystem = "{system}"\n')
     service.repository.type("ci", provider, "night.toml", *INSTALL, "--allow", ".", "--", "--jobs", 1)
     service.commit()
-    assert "only on the first night" in service.run("schedule").log
+    assert "the first night" in service.run("schedule").log
+    if has_expired:
+        service.artifacts[0] = ("schedule", None)
     plan.write_text(plan.read_text() + 'faults = "none"\n')  # now only the replay shows the bug
     service.commit()
     troubled = service.run("schedule", **trouble)
-    assert (told in troubled.log, troubled.is_green) == (True, is_green), troubled.log
+    assert (told in troubled.log, troubled.is_green) == (True, False), troubled.log
+    assert has_expired or "still failing" in troubled.log
     after = service.run("schedule")
     assert (after.is_green, "still failing" in after.log, "first night" in after.log) == (False, True, False)
 
@@ -155,7 +164,7 @@ def test_a_night_without_its_cache_says_so_and_the_next_still_has_the_findings(
 @pytest.mark.slow
 def test_the_log_and_junit_of_a_red_night_tell_the_story_and_the_handlers(nights):
     job, _ = nights[2]
-    (failure,) = ET.parse(job.artifact / "splitbrain.xml").iter("failure")
+    _of_test, failure = ET.parse(job.artifact / "splitbrain.xml").iter("failure")
     for text in (job.log, failure.text):
         assert "not linearizable" in text
         assert "n1 restarts with 0 records on disk" in text

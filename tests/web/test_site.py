@@ -1,13 +1,19 @@
 """The served pages: every number leads to its runs, nothing but the store can be read; files say the same."""
 
 import re
+import shutil
 import threading
 import urllib.error
 import urllib.request
+from datetime import date
 from html import unescape
+from urllib.parse import urlencode
 
 import pytest
 
+from splitbrain.findings.catalog import findings_of_store
+from splitbrain.findings.marks import change_remark
+from splitbrain.findings.nights import Night, record_nights
 from splitbrain.main import main
 from splitbrain.store.run_journals import RunResult, record_runs
 from splitbrain.web.export import export, file_of
@@ -191,7 +197,7 @@ def test_a_port_that_is_taken_is_a_sentence(served, store, capsys):
 def test_the_exported_pages_lead_to_each_other(store, tmp_path):
     count = export(Site(store, static=True), tmp_path / "pages", lambda _: None)
     pages = {each.name: each.read_text(errors="replace") for each in (tmp_path / "pages").iterdir()}
-    assert len(pages) == count
+    assert (len(pages), {}) == count
     for name, text in pages.items():
         if name.endswith(".html"):
             led = re.findall(r'<a [^>]*href="([^"#][^"]*)"', text)
@@ -214,3 +220,52 @@ def test_runs_that_left_only_a_line_count_as_tried(tmp_path):
     never = re.search("no run had them: <b>(.*)</b>", Site(tmp_path).page("/coverage").text)[1]
     assert "kill" in never
     assert "pause" not in never
+
+
+@pytest.fixture
+def copied(store, tmp_path):
+    return shutil.copytree(store, tmp_path / "store", symlinks=True)
+
+
+@pytest.mark.costly
+def test_an_export_names_a_page_that_it_could_not_make_and_is_unknown(copied, tmp_path, capsys):
+    (finding,) = findings_of_store(copied)
+    (finding.newest / "report.html").unlink(missing_ok=True)
+    (finding.newest / "history.jsonl").unlink()
+    assert main(["serve", "--store", str(copied), "--html", str(tmp_path / "pages")]) == 2
+    assert "1 page could not be made" in capsys.readouterr().out
+    assert links(next(tmp_path.glob("pages/run-kv*")).read_text()) == []
+
+
+@pytest.mark.costly
+def test_the_search_finds_what_the_rows_show(site, store):
+    (finding,) = findings_of_store(store)
+    for words in (finding.id, finding.title, "ack-before-sync"):
+        assert "<p>1 run" in site.page(f"/runs?{urlencode({'text': words})}").text
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("number", ["7", "9" * 20, "9" * 5000])
+def test_a_page_past_the_last_is_the_last(site, number):
+    assert site.page(f"/runs?page={number}").text == site.page("/runs").text
+
+
+@pytest.mark.costly
+def test_a_typo_in_the_marks_hides_only_the_findings(copied):
+    (finding,) = findings_of_store(copied)
+    (copied / "findings.toml").write_text("[a")
+    site = Site(copied)
+    assert "findings.toml:1:3" in site.page("/").text
+    assert site.page("/").is_ok
+    assert site.page(f"/run/kv/{finding.newest.name}").is_ok
+
+
+@pytest.mark.costly
+def test_the_page_of_a_finding_has_the_colour_and_the_reason_of_its_present_state(copied):
+    (finding,) = findings_of_store(copied)
+    change_remark(copied, finding.id, known_until=date.max, why="ticket 12")
+    record_nights(copied, [Night(finding=finding.id, started="2026-01-01T00:00:00Z", change="returned")])
+    assert '"word unknown">returned, known' in Site(copied).page(f"/finding/{finding.id}").text
+    assert main(["findings", "fixed", finding.id, "--by=4fe1c22", "--store", str(copied)]) == 0
+    page = Site(copied).page(f"/finding/{finding.id}").text
+    assert re.search(r'"word valid">fixed by 4fe1c22 on [\d-]+ \(ticket 12\)', page)

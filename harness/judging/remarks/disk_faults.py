@@ -33,7 +33,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.events import DiskPoint, NodeGaveUp
 from ...findings.shapes import SIGNATURE
-from ...findings.titles import missed_a_write
+from ...findings.titles import STALE_READ, SYMPTOM, missed_a_write
 from ...verdict import Aside
 from ..context import injection_times
 from ..rules.thresholds import SETTLE
@@ -320,6 +320,11 @@ def _what_was_lost(crashes: Sequence[FaultRecord], evidence: Mapping[str, Any]) 
         return losses_in_words({pattern: groups[pattern] for pattern in harmful if pattern in groups})
     if not groups:
         return []
+    if evidence.get(SYMPTOM) == STALE_READ:
+        return [
+            "Later operations saw the write, so it was not lost. A restart alone can cause such a read.",
+            "To find out whether the loss of unsynced data matters, shrink this run.",
+        ]
     return [
         *losses_in_words(groups),
         "It is not known yet whether that lost data caused the violation. To find out, shrink this run.",

@@ -93,13 +93,18 @@ def lost_files(records: Iterable[FaultRecord]) -> Iterator[LostFile]:
                     yield LostFile(record, str(action["node"]), loss)
 
 
+def complaints_in(evidence: Mapping[str, Any]) -> str:
+    """Return the errors and the lines of logs in a violation's evidence."""
+    return "\n".join(str(text) for name, text in evidence.items() if name.startswith(("errors", "log")))
+
+
 def by_pattern(losses: Iterable[LostFile], evidence: Mapping[str, Any]) -> dict[str, list[LostFile]]:
     """Group the files that power cuts damaged by a pattern of their path, the most suspicious first.
 
     Files that a violation's errors or logs mention come first, then files of which nothing is left, then
     those that were seldom damaged. This order is only a guess at the cause.
     """
-    complaints = "\n".join(str(text) for name, text in evidence.items() if name.startswith(("errors", "log")))
+    complaints = complaints_in(evidence)
     groups: dict[str, list[LostFile]] = {}
     for loss in losses:
         groups.setdefault(loss.pattern, []).append(loss)

@@ -11,10 +11,11 @@ function addressOfView() {
   if (focused >= 0) { view.set("position", invoke[focused]); }
   return "#" + view;
 }
-function openAddress() {
+function openAddress(event) {
   const view = new URLSearchParams(location.hash.slice(1));
   const [low, high] = ["from", "to"].map((name) => parseFloat(view.get(name)));
-  if (!Number.isFinite(high - low)) { return; }
+  // "Back" to the present view only leaves a diagram, and the browser restores where the page was scrolled to.
+  if (!Number.isFinite(high - low) || (event && location.hash === addressOfView())) { return; }
   const number = Number(view.get("violation"));
   show(Number.isInteger(number) && spots[number] ? number : 0);
   for (const [name, id] of Object.entries(CHOICES)) {

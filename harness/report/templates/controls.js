@@ -151,9 +151,14 @@ find("time-choice").hidden = !time;
 find("points-choice").hidden = !data.rank;
 find("points").addEventListener("change", schedule);
 find("by-time").addEventListener("change", (event) => {
-  begins = event.target.checked ? time : invoke;
+  const axisNow = event.target.checked ? time : invoke;
+  if (axisNow === begins) { return; }
+  // The operations that begin in the view stay in it.
+  const first = begins.findIndex((at) => at >= from), last = begins.findLastIndex((at) => at <= to);
+  begins = axisNow;
   ends = event.target.checked ? timeEnd : complete;
-  density = null; measure(); home();
+  density = null; measure();
+  if (first < 0 || last < first) { home(); } else { lookAt(begins[first], Math.max(begins[last], ends[first])); }
 });
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => { readColours(); schedule(); });
 new ResizeObserver(() => { density = null; schedule(); }).observe(find("explorer"));

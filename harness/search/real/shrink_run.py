@@ -28,7 +28,7 @@ from ...findings.known import Marks
 from ...findings.shapes import SIGNATURE, blamed_in
 from ...judging.judge import keep_shrunk
 from ...judging.remarks.disk_faults import point_of, suspects
-from ...judging.remarks.lost_files import by_pattern, lost_files
+from ...judging.remarks.lost_files import by_pattern, complaints_in, lost_files
 from ...judging.remarks.lost_replies import Strike, aimed_strikes, suspect_strikes
 from ...judging.signatures import HEADLINE, read_shrunk
 from ...plugins.allowed_code import allowing
@@ -39,7 +39,7 @@ from ...runner.run import execute
 from ...runner.saved_folders import START
 from ...shrink.files import harmful_files
 from ...shrink.folders import exits_again, fails_again
-from ...shrink.real import PlanShrinker, ShrunkPlan
+from ...shrink.real import PlanShrinker, ShrunkPlan, suspect_alone
 from ...spec.record import read_record, system_name
 from ...spec.resolve import resolve
 from ...store.directory import RunDirectory
@@ -208,12 +208,17 @@ def shrink_run(
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:
         others = OtherBugs(directory)
         reruns = _Reruns(spec, kind, anomalies_to_repeat(violations), Path(store), progress, others=others)
+        began = monotonic()
+        faults = list(dict.fromkeys(record.series or record.id for record in records))
+        alone = suspect_alone(spec.plan, faults, system.recovery)
+        named = _named_file(records, violations) if can(system, BUILDS) and runs is None else ""
+        suffices = named if alone and named and _fails_losing(reruns, alone, [named]) else ""
         shrunk = PlanShrinker(
             reruns,
-            suspects=list(dict.fromkeys(record.series or record.id for record in records)),
+            suspects=faults,
             points=[*_points(spec.plan, records), *aimed_strikes(spec.plan, strikes)],
             recovery=system.recovery,
-            seconds=seconds,
+            seconds=seconds and max(seconds - (monotonic() - began), 0.001),
             runs=runs,
             interrupted=lambda: reruns.interrupted,
             seen_before_faults=_seen_before_faults(violations),
@@ -227,7 +232,7 @@ def shrink_run(
             shutil.rmtree(example, ignore_errors=True)
             shutil.move(reruns.failures[repr(shrunk.plan)], example)
             if not reruns.interrupted and can(system, BUILDS):
-                files = _harmful_files(reruns, shrunk, RunDirectory(example), seconds)
+                files = _harmful_files(reruns, shrunk, RunDirectory(example), seconds, suffices)
             if not reruns.interrupted and not spec.hosts:
                 folders = _telling_folders(RunDirectory(example), kind)
     if output is not None or shrunk.plan != spec.plan:
@@ -283,10 +288,29 @@ def _on_ext4(reruns: _Reruns, shrunk: ShrunkPlan) -> tuple[int, int] | None:
     return None if milder.interrupted else (int(failed), runs)
 
 
+def _named_file(records: Sequence[FaultRecord], violations: Sequence[Mapping[str, Any]]) -> str:
+    """Return the pattern of the lost file that a violation's own errors or log name, or ""."""
+    evidence = violations[0].get("evidence", {}) if violations else {}
+    complaints = complaints_in(evidence)
+    return next((loss.pattern for loss in lost_files(records[:1]) if loss.is_named_in(complaints)), "")
+
+
+def _fails_losing(reruns: _Reruns, plan: Plan, patterns: Sequence[str]) -> bool | None:
+    """Run a plan so that only some files can lose data, and return whether it fails."""
+    spare = ["*", *(f"!{pattern}" for pattern in patterns), reruns.spec.settings.get(SPARE, "")]
+    sparing = reruns.with_setting(SPARE, ",".join(filter(None, spare)))
+    failed = sparing(plan)
+    reruns.interrupted = sparing.interrupted
+    return failed
+
+
 def _harmful_files(
-    reruns: _Reruns, shrunk: ShrunkPlan, example: RunDirectory, seconds: float | None
+    reruns: _Reruns, shrunk: ShrunkPlan, example: RunDirectory, seconds: float | None, suffices: str
 ) -> list[str] | None:
-    """Return the patterns of the files whose lost data was shown to cause the failure."""
+    """Return the patterns of the files whose lost data was shown to cause the failure.
+
+    `suffices` is a pattern whose loss alone has already caused it, or "".
+    """
     outcome = read_record(example).outcome
     evidence = example.read("verdict.json")["violations"][0]["evidence"]
     assert outcome is not None
@@ -298,13 +322,9 @@ def _harmful_files(
     def fails_losing(patterns: Sequence[str]) -> bool | None:
         if reruns.interrupted or monotonic() > deadline:
             return None
-        spare = ["*", *(f"!{pattern}" for pattern in patterns), reruns.spec.settings.get(SPARE, "")]
-        sparing = reruns.with_setting(SPARE, ",".join(filter(None, spare)))
-        failed = sparing(shrunk.plan)
-        reruns.interrupted = sparing.interrupted
-        return failed
+        return _fails_losing(reruns, shrunk.plan, patterns)
 
-    return harmful_files(fails_losing, lost)
+    return harmful_files(fails_losing, lost, suffices=suffices if suffices in lost else "")
 
 
 def _telling_folders(example: RunDirectory, kind: str) -> dict[str, dict[str, Any]]:
