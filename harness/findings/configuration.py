@@ -22,7 +22,9 @@ from zlib import crc32
 
 from ..support.checkouts import checkout_of
 from ..support.finding_ids import slug
+from ..support.kept_secrets import by_name, concealed
 from ..support.server_settings import DISK, DISKS, IMAGE, PROGRAM
+from ..support.user_secrets import PLACEHOLDER, SETTING
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -34,8 +36,6 @@ Configuration = tuple[str, ...]
 
 MAX_SLUG_CHARACTERS = 40
 _OF_THE_SIMULATOR = ("hash_seed", "preemption", "split_reads", "time_scale")
-_SECRET_NAME = re.compile(r"(password|passwd|secret|token|(access|api|secret)_key)$", re.IGNORECASE)
-_LOGIN = re.compile(r"(?<=://)[^/@]*@")
 
 
 def chosen_settings(system: type[System], settings: Mapping[str, Any]) -> dict[str, Any]:
@@ -50,7 +50,7 @@ def chosen_settings(system: type[System], settings: Mapping[str, Any]) -> dict[s
             return False
         if name in _OF_THE_SIMULATOR or (is_paced and name == "attempt_timeout"):
             return False
-        if isinstance(value, str) and _SECRET_NAME.search(name):
+        if isinstance(value, str) and SETTING.fullmatch(name):
             return False
         others = [*system.variations.get(name, ()), *([usual[name]] if name in usual else [])]
         return value not in others and _as_text(value) not in map(_as_text, others)
@@ -61,8 +61,8 @@ def chosen_settings(system: type[System], settings: Mapping[str, Any]) -> dict[s
 def configuration_of(system: type[System], settings: Mapping[str, Any]) -> Configuration:
     """Return the configuration of a run of `system` with these settings."""
     words = []
-    for name, value in sorted(chosen_settings(system, settings).items()):
-        text = _image_name(value) if name == IMAGE else _LOGIN.sub("", _as_text(value))
+    for name, value in sorted(concealed(chosen_settings(system, settings), by_name).items()):
+        text = _image_name(value) if name == IMAGE else PLACEHOLDER.sub("[secret]", _as_text(value))
         if "/" in text:
             top = checkout_of(Path.cwd()) or Path.cwd()
             text = re.sub(rf'(^|"){re.escape(str(top))}/', r"\1./", text)

@@ -54,9 +54,8 @@ class Trouble:
         os.write = self._write_line
 
     def _is_ours(self, path):
-        if isinstance(path, int) or not (whole := str(Path(os.fsdecode(path)).absolute())).startswith(self._top):
-            return False
-        return "__pycache__" not in whole
+        whole = "" if isinstance(path, int) else str(Path(os.fsdecode(path)).absolute())
+        return whole.startswith(self._top) and "__pycache__" not in whole
 
     def _audit(self, event, arguments):
         if event == "open" and arguments[2] & (os.O_WRONLY | os.O_RDWR) and self._is_ours(arguments[0]):

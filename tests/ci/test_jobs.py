@@ -99,7 +99,9 @@ def commands_of(service, text):
     if service == "gitlab":
         return job["splitbrain"]["script"]
     lines = (line for step in job["jobs"]["splitbrain"]["steps"] for line in step.get("run", "").splitlines())
-    return [line for line in lines if not line.startswith(("git config ", RESTORE)) and "STORE_KEY" not in line]
+    return [
+        line for line in lines if not line.startswith(("git config ", RESTORE)) and "STORE_KEY" not in line
+    ]
 
 
 def calls_of(commands):
