@@ -3,8 +3,9 @@
 A refused connection counts as a failure if nothing was seen to be sent (`servers/connections.py`). If such a
 write was read all the same, the adapter may have sent it in a way that can't be seen.
 
-Only operations that add a value are doubted, since a read of that value is evidence against the inference.
-A dequeue or a delete that may have happened would explain any loss, without any such evidence.
+An operation that adds a value is always doubted, since a read of that value is evidence against the
+inference. A dequeue or a delete that may have happened would explain any loss, without such evidence. So it
+is not doubted if a fault had already brought its node down.
 """
 
 from __future__ import annotations
@@ -18,12 +19,13 @@ from splitbrain.histories.history import INFO
 
 from ..verdict import Cause
 from .checks import check_consistency
-from .rules.attempts import WRITES
+from .rules.attempts import FOREVER, READS, WRITES
 
 if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult
 
     from .finished_run import FinishedRun
+    from .rules.attempts import Attempt
     from .rules.facts import Facts
 
 
@@ -31,8 +33,7 @@ def unless_inferred(check: CheckResult, run: FinishedRun, facts: Facts, timeout:
     """Change a failed check of the history to UNKNOWN if it passes with the inferred failures as timeouts."""
     if check.valid is not False:
         return check
-    inferred = [one for one in facts.attempts.all if one.is_inferred and one.kind in {*WRITES, "cas"}]
-    if not inferred:
+    if not (inferred := doubted_failures(facts)):
         return check
     status = array("q", run.history.status)
     for attempt in inferred:
@@ -43,8 +44,27 @@ def unless_inferred(check: CheckResult, run: FinishedRun, facts: Facts, timeout:
     ):
         return check
     reason = (
-        "The history has a violation, unless a write took effect although its connection was refused. If the "
-        "adapter's method can't have written by then, let it raise `Failed` for that error, and otherwise an "
-        f"error of its own after the `except` block. As it was recorded: {check.reason}"
+        "The history has a violation, unless an operation took effect although its connection was refused. "
+        "If the adapter's method can't have sent it by then, let it raise `Failed` for that error, and "
+        f"otherwise an error of its own after the `except` block. As it was recorded: {check.reason}"
     )
     return replace(check, valid="unknown", reason=reason, violations=(), certificate=None, cause=Cause.SET_UP)
+
+
+def doubted_failures(facts: Facts) -> list[Attempt]:
+    """Return the operations that were inferred to have failed, but may have changed something."""
+    return [
+        one
+        for one in facts.attempts.all
+        if one.is_inferred and one.kind not in READS
+        if one.kind in {*WRITES, "cas"} or not _was_down(facts, one.node, one.invoked)
+    ]
+
+
+def _was_down(facts: Facts, node: str, time: int) -> bool:
+    """Return whether a fault had hit a node by some time, and the node had not served since."""
+    last = facts.attempts.by_node[node].last_served(time)
+    return any(
+        node in fault.nodes and (last.invoked if last else 0) <= (fault.began or FOREVER) <= time
+        for fault in facts.faults
+    )

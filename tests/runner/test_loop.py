@@ -1,5 +1,9 @@
 """How long the loop waits: until something is due, the phase is over, or as long as the backend likes."""
 
+from itertools import count
+
+import pytest
+
 from splitbrain.faults.nemesis import Nemesis
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.faults.targets import Cluster
@@ -7,6 +11,7 @@ from splitbrain.generators import delay
 from splitbrain.plugins.registry import find
 from splitbrain.runner.interpreter import Interpreter
 from splitbrain.runner.loop import MAX_SLEEP_NS, Phases
+from splitbrain.runner.suspension import Suspension
 from splitbrain.systems.raft import RaftSystem
 
 SECOND = 1_000_000_000
@@ -54,7 +59,7 @@ class Virtual(Silent):
     longest_sleep = None
 
 
-def run(backend, operations=None, faults=()):
+def run(backend, operations=None, faults=(), suspension=None):
     journal = Lines()
     interpreter = Interpreter(
         operations,
@@ -74,6 +79,7 @@ def run(backend, operations=None, faults=()):
         record=interpreter.record_nemesis,
     )
     phases = Phases(backend, interpreter, nemesis, lambda: False, lambda *_: None, fail_fast=False)
+    phases.suspension = suspension
     phases.phase("main", lambda now: now >= 10 * SECOND, by=(10 * SECOND,))
     phases.phase("recovery", lambda now: now >= 12 * SECOND, by=(12 * SECOND,))
     return phases.course(), journal
@@ -107,3 +113,11 @@ def test_a_wait_ends_when_an_operation_or_a_fault_is_due():
     run(backend, once, faults)
     assert backend.sent
     assert all(since < until for since, until in backend.waits)
+
+
+@pytest.mark.parametrize(("gap", "is_given_up"), [(1, False), (3600, True)])
+def test_a_run_that_was_suspended_is_given_up(monkeypatch, gap, is_given_up):
+    times = count(1, gap)
+    monkeypatch.setattr("time.clock_gettime", lambda _: next(times))
+    course, _ = run(Silent(), suspension=Suspension())
+    assert ("suspended" in course.lost) == is_given_up
