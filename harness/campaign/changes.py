@@ -22,6 +22,7 @@ from ..plugins.revisions import commits_since, revision_of
 from ..plugins.source_files import is_ours, roots_of, source_of
 from ..report.code_changes import changes_file
 from ..support.files import replace_file
+from ..support.private_files import private_files
 from .record import Commits, read_summary
 
 if TYPE_CHECKING:
@@ -42,8 +43,11 @@ def keep_changes(systems: Iterable[str], folder: Path, before: Path | None) -> N
     """
     for name in systems:
         system = registry.find("systems", name).value
-        for path, file in _sources(system):
-            replace_file(folder / SOURCES / system.name / path, file.read_bytes())
+        sources = list(_sources(system))
+        private = private_files([file for _, file in sources], Path(source_of(system)).absolute())
+        for path, file in sources:
+            if file not in private:  # the diff is shown on the campaign's page
+                replace_file(folder / SOURCES / system.name / path, file.read_bytes())
     if before is None:
         return
     for now in (folder / SOURCES).glob("*"):

@@ -10,6 +10,7 @@ from ..errors import UsageError
 from ..findings.fingerprint import title_of_run
 from ..findings.titles import capitalized
 from ..store.directory import RunDirectory
+from ..support.kept_secrets import known_secrets
 from .documents import Json, typed
 from .documents.verdict import ReportedVerdict
 from .text import printable
@@ -66,15 +67,20 @@ def _suite(suite: Suite) -> ET.Element:
         properties = ET.SubElement(element, "properties")
         for name, value in suite.properties:
             ET.SubElement(properties, "property", name=printable(name), value=printable(str(value)))
+    secrets = known_secrets()  # a CI job uploads this report
+
+    def public(line: str) -> str:
+        return printable(secrets.mask(line))
+
     for case in suite.cases:
         child = ET.SubElement(element, "testcase", classname=printable(case.group), name=printable(case.name))
         if case.seconds is not None:
             child.set("time", f"{case.seconds:.3f}")
         if case.outcome:
             kind = {"type": case.kind} if case.kind else {}
-            outcome = ET.SubElement(child, case.outcome, kind, message=printable(case.message))
+            outcome = ET.SubElement(child, case.outcome, kind, message=public(case.message))
             # GitLab shows only the text, and other services only the message.
-            outcome.text = "\n".join(map(printable, [case.message, *case.details]))
+            outcome.text = "\n".join(map(public, [case.message, *case.details]))
     return element
 
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..spec.run_code import folders_of, private_programs
 from ..support.kept_secrets import known_secrets
+from ..support.private_files import IGNORED
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -15,12 +17,15 @@ if TYPE_CHECKING:
     from ..support.user_secrets import Secrets
     from .prepare import Prepared
 
+COMPOSE_SECRETS = "/run/secrets/"
+
 
 def secrets_of_run(prepared: Prepared, record: RunRecord) -> Secrets:
     """Return the user's secrets, with those of the run's settings and of the private files that it names."""
-    secrets = known_secrets(folders_of(record.code))
-    for file in private_programs(prepared.resolved, prepared.programs):
-        secrets.add_private_file(file)
+    system = Path(prepared.spec.system.split(",")[0])  # a compose file is no part of the run's code
+    secrets = known_secrets([*folders_of(record.code), *[system.parent] * system.is_absolute()])
+    for file, why in private_programs(prepared.resolved, prepared.programs).items():
+        secrets.add_private_file(file, is_generated=why == IGNORED)
     return secrets
 
 
@@ -30,3 +35,8 @@ def add_secrets_of_nodes(secrets: Secrets, launches: Mapping[str, Launch]) -> No
         secrets.add_variables(launch.get("environment", {}))
         for text in (" ".join(launch.get("start", ())), *launch.get("files", {}).values()):
             secrets.add_assigned(text)
+        for mount in launch.get("container", {}).get("mounts", ()):
+            if mount["target"].startswith(COMPOSE_SECRETS):
+                secrets.add(mount["target"].removeprefix(COMPOSE_SECRETS), mount.get("text", "").strip())
+                if mount["type"] == "bind":
+                    secrets.add_private_file(Path(mount["source"]))

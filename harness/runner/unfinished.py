@@ -19,6 +19,7 @@ from splitbrain.histories import HistoryError
 from ..errors import UsageError, writing
 from ..judging.judge import judge_and_keep
 from ..store.directory import RunDirectory, locked, place_run
+from ..store.ignoring import ignore_in_git
 from ..support.internal_errors import internal_error
 
 if TYPE_CHECKING:
@@ -92,7 +93,7 @@ def scratch_store(store: Path, purpose: str) -> Iterator[Path]:
         UsageError: the store can't be written.
     """
     with writing(f"The store {store}"):
-        store.mkdir(parents=True, exist_ok=True)
+        ignore_in_git(store)
         work = Path(tempfile.mkdtemp(prefix=f".{purpose}-", dir=store))
     try:
         with locked(work):

@@ -12,6 +12,7 @@ from splitbrain.systems.topology import Up
 from ..backends.capabilities import BUILDS, RUNNING_SYSTEM, STEPS, can
 from ..errors import UsageError, check_limit, meant
 from ..limits import NODES
+from ..support.kept_secrets import revealed
 from ..support.server_settings import (
     CHECK,
     DISK_SETTINGS,
@@ -162,7 +163,8 @@ def as_typed(settings: Mapping[str, Any]) -> str:
 
 def _validate_settings(system: type[System], settings: Mapping[str, Any], usual: Sequence[Member]) -> None:
     """Validate settings by building all nodes and calling `serves`: only the system knows their ranges."""
-    members = [original._replace(settings={**original.settings, **settings}) for original in usual]
+    given = revealed(dict(settings), asks=False)
+    members = [original._replace(settings={**original.settings, **given}) for original in usual]
     names = [original.name for original in usual]
     refusal = f"{system.name} can't work with {as_typed(settings)}"
     try:

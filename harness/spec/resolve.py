@@ -21,6 +21,7 @@ from ..errors import UsageError
 from ..faults.lookup import find_fault
 from ..faults.targets import Cluster
 from ..plugins import registry
+from ..support.kept_secrets import revealed
 from ..workloads.sets import SetWorkload
 from .message_samples import sample_messages
 from .roles import source_of_roles
@@ -115,15 +116,16 @@ class Resolved:
 
 def resolve(spec: RunSpec) -> Resolved:
     """Resolve the names in a run. Raises UsageError if one does not exist or can't be built."""
-    source = source_of_roles(registry.find("systems", spec.system).value, spec.settings)
-    system = source.complete(spec.settings, [member.role for member in spec.members])
+    settings = revealed(dict(spec.settings), asks=False)
+    source = source_of_roles(registry.find("systems", spec.system).value, settings)
+    system = source.complete(settings, [member.role for member in spec.members])
     # A run may name any workload; only the system's own come with it.
     is_own_workload = spec.workload in registry.references(system, system.workloads)
     workload = registry.find("workloads", spec.workload, beside=system if is_own_workload else None).value
     faults = {name: find_fault(system, name).make() for name in spec.plan.fault_names}
-    system = system.for_run(workload, spec.settings)
+    system = system.for_run(workload, settings)
     asked = (spec.consistency, *spec.promises) if spec.consistency else spec.promises
-    resolved = resolve_parts(system, spec.bugs, workload, faults, asked, settings=spec.settings)
+    resolved = resolve_parts(system, spec.bugs, workload, faults, asked, settings=settings)
     if spec.consistency:
         resolved = replace(
             resolved, of_history=tuple(level for level in resolved.of_history if level in asked)

@@ -26,7 +26,7 @@ from ..support.files import replace_file
 from ..support.kept_secrets import concealed, known_secrets
 from ..support.private_files import SECRET_FILE, private_files
 from ..support.typed_json import to_json
-from .record import RUN, describe, record_digest
+from .record import RUN, describe, record_digest, stored_record
 from .run_code import folders_of, named_in_source, stored_code
 
 if TYPE_CHECKING:
@@ -73,7 +73,7 @@ def secrets_of(top: Path) -> Secrets:
         secrets.add_assigned(str(_document(file).get("plan", "")))
     seen = set()
     for run in runs:
-        secrets.add_assigned(json.dumps(_document(run / RUN).get("spec", {}).get("settings", {})))
+        secrets.add_assigned(json.dumps(_spec_of(run).get("settings")))
         for source in code[run]:
             if source.sha256 not in seen and (text := _text_of(run / CODE / source.path)) is not None:
                 seen.add(source.sha256)
@@ -110,7 +110,7 @@ def _mask_files(
 ) -> Withheld:
     withheld = Withheld.of(folder)
     before = _document(folder / RUN) if is_run else {}
-    is_intact = bool(before) and before.get("digest") == record_digest(before)
+    is_intact = is_run and _is_intact(folder)
     intact = set(_intact_files(folder, before)) if is_intact else set()
     private = _private_code(folder) if is_run else {}
     secrets.masked.clear()
@@ -157,7 +157,7 @@ def _private_code(run: Path) -> dict[Path, str]:
     # The original tells more than the copy, if this is the machine that it is on.
     copies = {file: run / CODE / file.path for file in code if (run / CODE / file.path).is_file()}
     asked = {Path(file.original) if _is_here(file.original) else copy: copy for file, copy in copies.items()}
-    system = str(_document(run / RUN).get("spec", {}).get("system", "")).rpartition(":")[0]
+    system = str(_spec_of(run).get("system", "")).rpartition(":")[0]
     sources = [path for path, file in zip(asked, copies, strict=False) if not file.program] or list(asked)
     if not sources:
         return {}
@@ -203,6 +203,18 @@ def _runs_in(top: Path) -> list[Path]:
     real = top.resolve()
     found = (file.parent for files in places for file in files)
     return [run for run in found if run.resolve() == real / run.relative_to(top)]
+
+
+def _is_intact(run: Path) -> bool:
+    """Return whether a run has a `run.json` that is well formed and was not edited."""
+    with suppress(UsageError):
+        return bool(stored_record(RunDirectory(run)).digest)
+    return False
+
+
+def _spec_of(run: Path) -> dict[str, Any]:
+    spec = _document(run / RUN).get("spec")
+    return spec if isinstance(spec, dict) else {}
 
 
 def _document(file: Path) -> dict[str, Any]:

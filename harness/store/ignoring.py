@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -32,9 +33,19 @@ def ignore_in_git(store: Path) -> None:
     """
     file = store / ".gitignore"
     with suppress(OSError, UsageError):
-        store.mkdir(0o700, parents=True, exist_ok=True)
+        _make_private(store)
         if not file.exists() and is_store(store):
             replace_file(file, IGNORE_ALL)
+
+
+def _make_private(store: Path) -> None:
+    """Make a new store. Under sudo or in a container it belongs to the project's owner, who will read it."""
+    with suppress(FileExistsError):
+        store.mkdir(0o700, parents=True)
+        around = store.resolve().parent.stat()
+        if store.stat().st_uid == 0 and around.st_uid != 0:
+            with suppress(OSError):  # in a user namespace that owner may have no ID
+                os.chown(store, around.st_uid, around.st_gid)
 
 
 def is_store(folder: Path) -> bool:

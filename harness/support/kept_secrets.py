@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
 PREFIX = "SPLITBRAIN_SECRET_"
+FOLDER = "folder"
+"""The name under which a bug report keeps a path of the user's. Anywhere else that path is no secret."""
 _NO_TEXT = re.compile(r"|true|false|null|yes|no|on|off|none|-?[\d.]+|[\[{].*[\]}]", re.DOTALL)
 """What is typed for a setting that may be a switch, a number or a list."""
 
@@ -32,8 +34,13 @@ def known_secrets(folders: Iterable[Path] = ()) -> Secrets:
     secrets = Secrets()
     for file, value in _kept().items():
         name, _, number = file.rpartition(" ")
-        secrets.add(name, value, number)
-    secrets.add_variables(os.environ)
+        if name != FOLDER:
+            secrets.add(name, value, number)
+    here = ""
+    with suppress(OSError):
+        here = str(Path.cwd())
+    # CI services have variables such as PROJECT_KEY, whose value also names the project's folder.
+    secrets.add_variables({name: value for name, value in os.environ.items() if value not in here})
     for folder in dict.fromkeys((Path(), *folders)):
         with suppress(OSError):
             for path in sorted({*folder.glob(".env*"), *folder.glob("*.env")}):

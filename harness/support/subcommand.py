@@ -164,7 +164,7 @@ def _lock_to_pass_on(store: Path) -> Iterator[list[int]]:
 
     descriptors = []
     with suppress(OSError):  # the command says why it can't use its store
-        store.mkdir(parents=True, exist_ok=True)
+        store.mkdir(0o700, parents=True, exist_ok=True)
         descriptors.append(os.open(store, os.O_RDONLY))
         fcntl.flock(descriptors[0], fcntl.LOCK_EX | fcntl.LOCK_NB)
     try:

@@ -39,7 +39,7 @@ VARIABLE = re.compile(
     re.IGNORECASE,
 )
 SETTING = re.compile(
-    r"(.*[-_.])?(pass|token|(api|access|secret|private|licen[cs]e)[-_]?key)"
+    r"(?!fenc)(.*[-_.])?(pass|token|(api|access|secret|private|licen[cs]e)[-_]?key)"
     r"|.*(password|passwd|passphrase|secret|credentials?|requirepass)",
     re.IGNORECASE,
 )
@@ -112,8 +112,11 @@ class Secrets:
         for name, value in _assignments(text):
             self.add_variables({name: value}, SETTING)
 
-    def add_private_file(self, file: Path) -> None:
-        """Add the secrets of a file such as `.env` or a key, if it can be read."""
+    def add_private_file(self, file: Path, *, is_generated: bool = False) -> None:
+        """Add the secrets of a file such as `.env` or a key, if it can be read.
+
+        A file of one word holds a password, unless it `is_generated`, and so may hold a version or the like.
+        """
         with suppress(OSError, ValueError):
             with file.open("rb") as stream:
                 text = stream.read(MAX_FILE_BYTES).decode()
@@ -123,6 +126,8 @@ class Secrets:
                     self.add(name, value)
             for line in filter(_RANDOM.fullmatch, text.splitlines()):
                 self.add(file.name, line)
+            if not is_generated and re.fullmatch(r"[^\s=]+", text.strip()):
+                self.add(file.name, text.strip())
 
     def find(self, data: bytes | mmap, *, is_strict: bool = False) -> list[Place]:
         """Return where secrets stand, in order and without overlaps.

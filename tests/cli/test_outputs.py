@@ -1,6 +1,7 @@
 """No command overwrites an input or a stranger's file, and no option before a subcommand is ignored."""
 
 import json
+import os
 import shutil
 from pathlib import Path
 
@@ -175,3 +176,15 @@ def test_prune_deletes_only_from_the_store_that_stands_before_it():
     assert main(["runs", "--store", "scratch", "prune", "--older-than", "2100-01-01"]) == 0
     assert [len(list(Path(store).glob("kv/2*"))) for store in ("store", "scratch")] == [2, 1]
     assert main(["runs", "--store", "scratch", "prune", "--store", "store", "--older-than", "1m"]) == 64
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize(
+    "words",
+    [f"run {SIMULATED}", "explore kv --runs 1 --jobs 1", "campaign plan.toml", "sql sqlite: --runs 1"],
+)
+def test_a_new_store_is_private_to_the_owner_of_the_project(words):
+    if os.geteuid() == 0:
+        os.chown(".", 4242, 4242)
+    main(words.split())
+    assert (Path("store").stat().st_mode & 0o077, Path("store").stat().st_uid) == (0, Path().stat().st_uid)

@@ -10,8 +10,9 @@ from splitbrain.checkers.decide import check_history
 from splitbrain.errors import UsageError
 from splitbrain.histories import build_history
 from splitbrain.plugins import registry
+from splitbrain.runner.run_secrets import add_secrets_of_nodes
 from splitbrain.store.masking import mask_json, mask_log
-from splitbrain.support.kept_secrets import concealed, concealed_words, revealed
+from splitbrain.support.kept_secrets import FOLDER, concealed, concealed_words, keep, known_secrets, revealed
 from splitbrain.support.user_secrets import Secrets
 
 
@@ -120,3 +121,24 @@ def test_a_stored_run_can_not_name_one_of_our_variables(monkeypatch):
 def test_switches_and_numbers_are_typed_as_they_are():
     words = ("fencing_token=true", "pass=2", "bypass=always-on", "partition_key=user-1234")
     assert concealed_words(words) == words
+
+
+def test_the_projects_folder_is_no_secret_whatever_names_it(tmp_path, monkeypatch):
+    (project := tmp_path / "shop-2027").mkdir()
+    monkeypatch.chdir(project)
+    monkeypatch.setenv("PROJECT_KEY", project.name)
+    keep(FOLDER, str(project))
+    assert known_secrets().mask(f"{project}/db.py") == f"{project}/db.py"
+
+
+def test_the_secrets_of_a_compose_service_are_known(tmp_path):
+    (tmp_path / "db.txt").write_text("s3cret!\n")
+    mounts = [
+        {"type": "bind", "source": str(tmp_path / "db.txt"), "target": "/run/secrets/db"},
+        {"type": "text", "text": "hunter-2", "target": "/run/secrets/mail"},
+    ]
+    secrets = Secrets()
+    add_secrets_of_nodes(
+        secrets, {"web": {"environment": {"A_KEY": "abc-123"}, "container": {"mounts": mounts}}}
+    )
+    assert secrets.mask("s3cret! hunter-2 abc-123") == "[secret db.txt] [secret mail] [secret A_KEY]"

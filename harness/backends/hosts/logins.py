@@ -15,7 +15,7 @@ from .remote import Host, Remote
 
 if TYPE_CHECKING:
     import selectors
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
     from pathlib import Path
 
     from .failures import HostFailure
@@ -46,6 +46,8 @@ class Logins:
     heard: Callable[[str, dict[str, Any]], None]
     ended: Callable[[str], None]
     siblings: Sequence[Path] = ()
+    left_out: Collection[Path] = ()
+    """The private files among those, which stay here."""
     first: Callable[[Host], dict[str, Any]] | None = None
     wants_sudo: bool = False
     """Whether the agents of remote hosts try to get privileges (`agent/privileges.py`)."""
@@ -57,7 +59,7 @@ class Logins:
         folder = self.folder
         try:
             folder.mkdir(parents=True, exist_ok=True)
-            path = build_archive(folder / "agent.pyz", self.source, self.siblings)
+            path = build_archive(folder / "agent.pyz", self.source, self.siblings, self.left_out)
             self.archive = path.read_bytes()
             path.unlink()
         except OSError as error:

@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.contract import SECOND
 
+from ...agent.archive import modules_in
 from ...agent.load import Load
 from ...agent.network.aliases import aliases_among
 from ...agent.time_limits import LEASES_TO_DEPLOY, stretched
@@ -127,9 +128,14 @@ class Hosts(Placement):
         `shipment` is the system's code. `supplies` are further files and packages that servers need.
         """
         cluster = self.cluster
+        left_out = []
         if self.supplies is not None:
             from .supplier import Supplier
 
+            roots = filter(None, (shipment.source, *shipment.siblings))
+            left_out = self.supplies.bundle.leave_out_private(
+                [file for root in roots for file in modules_in(root)]
+            )
             self._supplier = Supplier(self.supplies, self.homes, cluster.needs)
         has_project = self.supplies is not None and bool(self.supplies.bundle.used_projects())
         self._logins = Logins(
@@ -138,6 +144,7 @@ class Hosts(Placement):
             mode="serve",
             source=shipment.source,
             siblings=shipment.siblings,
+            left_out=left_out,
             folder=cluster.directory,
             selector=cluster.selector,
             clock=cluster.clock,

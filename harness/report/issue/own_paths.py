@@ -18,7 +18,7 @@ from ...plugins.allowed_code import CODE
 from ...spec.run_code import folders_of
 from ...store.masking import WITH_DATA
 from ...support.files import replace_file
-from ...support.kept_secrets import keep
+from ...support.kept_secrets import FOLDER, keep
 from ...support.state import cache_folder, state_folder
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ class OwnPaths:
                 return type(value)(map(hide, value))
             if not isinstance(value, str):
                 return value
-            return re.sub(_pattern(self._folders), lambda found: keep("folder", found[0]), value)
+            return re.sub(_pattern(self._folders), lambda found: keep(FOLDER, found[0]), value)
 
         return {name: hide(value) for name, value in settings.items()}
 

@@ -5,10 +5,12 @@ import re
 import shutil
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 
 import pytest
 
+from splitbrain.agent.archive import build_archive, modules_in
 from splitbrain.agent.digests import digest_of_file
 from splitbrain.agent.servers.builds import is_installed
 from splitbrain.backends.events import ServerProgram
@@ -335,3 +337,11 @@ def test_a_private_file_that_a_command_names_has_to_be_listed(with_private_files
     bundle.add_listed(tmp_path / "app/deploy_key")
     bundle.add_listed(tmp_path / "build")
     assert {"app/deploy_key", "build/db.conf"} < names_in(bundle, tmp_path)
+
+
+def test_the_agents_archive_lacks_the_private_modules_of_a_system(with_private_files, tmp_path):
+    left_out = with_private_files.leave_out_private(modules_in(tmp_path / "app"))
+    with zipfile.ZipFile(build_archive(tmp_path / "agent.pyz", tmp_path / "app", (), left_out)) as archive:
+        modules = [name for name in archive.namelist() if re.match(r"extensions/app/.+", name)]
+    assert modules == ["extensions/app/main.py"]
+    assert "api_pb2.py" in remark_on_private_files(with_private_files)
