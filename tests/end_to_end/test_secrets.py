@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.fixtures.command import call
+from tests.fixtures.command import EXAMPLES, call
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -166,3 +166,14 @@ def test_a_secret_among_the_values_of_a_history_is_masked_and_the_run_still_chec
     after = call(["check", "issue"])
     assert (after.code, after.kinds) == (before.code, before.kinds) == (1, {"LIN"})
     assert splitbrain("verify", "issue").code == splitbrain("verify", run).code
+
+
+def test_the_replay_file_of_an_issue_names_only_its_own_copy_of_the_code(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    system = f"{EXAMPLES}/volatile.py:Volatile"
+    run = call(["run", system, "--on", "sim", "--faults", "kill", "--time-limit", "10", "--seed", "1"]).run
+    splitbrain("report", run, "--issue", "issue")
+    assert (
+        json.loads(Path("issue/replay.json").read_text())["case"]["system"] == "./code/volatile.py:Volatile"
+    )
+    assert splitbrain("replay", "replay.json", "--allow", "code", cwd="issue").code == 1

@@ -28,6 +28,7 @@ from ...findings.index import Index
 from ...findings.lookup import runs_of
 from ...judging.signatures import read_shrunk
 from ...plugins.allowed_code import CODE
+from ...replay.file import pretty, read_replay
 from ...runner.saved_folders import START
 from ...search.real.runs import write_plan
 from ...spec.find_code import with_copies
@@ -35,9 +36,11 @@ from ...spec.record import RUN, RunRecord, stored_record, system_name, write_rec
 from ...spec.sharing import copy_run, mask_folder, secrets_of
 from ...store.directory import RunDirectory
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
+from ...support.files import replace_file
 from ...support.kept_secrets import concealed
 from ...support.node_logs import logs_of_run
 from ...support.server_settings import COMPOSE
+from ...support.typed_json import to_json
 from ..documents import typed
 from ..documents.searches import Shrunk, TellingFolder
 from ..documents.verdict import StoredVerdict
@@ -122,6 +125,11 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
         settings = own_paths.hide_in_settings(concealed(record.spec.settings))
         if settings != record.spec.settings:
             write_record(draft, replace(record, spec=replace(record.spec, settings=settings)))
+        if (draft.path / REPLAY).is_file():  # it names the way from the store to the working copy
+            replayed = read_replay(run.path / REPLAY)
+            case = with_copies(replayed.case.without_secrets(), record.code, CODE)
+            case = replace(case, settings=own_paths.hide_in_settings(case.settings))
+            replace_file(draft.path / REPLAY, pretty(to_json(replace(replayed, case=case))) + "\n")
         _attach_struck_folders(run, shrunk.folders, draft.path)
         # The text is made from masked files: it shortens lines, and half a secret is not recognised.
         mask = partial(mask_folder, draft.path, secrets, partial(own_paths.hide_in_file, top=draft.path))
