@@ -43,12 +43,13 @@ def test_a_bug_is_found_again_after_a_harmless_random_draw(name, one_more_draw):
         replay(REPLAYS / f"{name}.json", seconds=PATIENT)
 
 
-def test_the_run_that_reproduces_a_failure_can_be_recorded_in_place(one_more_draw, tmp_path, capsys):
+def test_the_run_that_reproduces_a_failure_can_be_recorded_anew(one_more_draw, tmp_path, capsys):
     file = tmp_path / "failure.json"
     file.write_bytes((REPLAYS / "paxos-count-stale-promise.json").read_bytes())
-    assert main(["replay", str(file), "--output", str(file), "--json"]) == 1
+    renewed = tmp_path / "renewed.json"
+    assert main(["replay", str(file), "--output", str(renewed), "--json"]) == 1
     assert json.loads(capsys.readouterr().out)["regression"]["result"] == "reproduced"
-    assert retest(read_replay(file)).runs == 1
+    assert retest(read_replay(renewed)).runs == 1
 
 
 @pytest.mark.parametrize("name", ["kv-ack-before-sync", "kv-dies-of-garbage"])

@@ -19,4 +19,4 @@ def test_two_commands_that_begin_at_once_keep_an_abandoned_failure(tmp_path, mon
     monkeypatch.setattr(unfinished, "place_run", place_after_another_command)
     with unfinished.scratch_store(tmp_path, "explore"):
         assert (tmp_path / "kv" / "first-unfinished" / "history.jsonl").is_file()
-    assert [folder.name for folder in tmp_path.iterdir()] == ["kv"]
+    assert {entry.name for entry in tmp_path.iterdir()} == {".gitignore", "kv"}
