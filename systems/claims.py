@@ -88,3 +88,10 @@ def _thresholds(system: type[System]) -> list[str]:
     of_roles = [getattr(role, "settings", {}) for role in roles.values()] if isinstance(roles, dict) else []
     every = [settings for settings in (system.settings, *of_roles) if isinstance(settings, Mapping)]
     return [name for name in log_length.SETTINGS if any(type(each.get(name)) is int for each in every)]
+
+
+def split_default_faults(system: type[System]) -> None:
+    """Make a list of a system's default faults if they are given as text, as after `--faults`."""
+    if isinstance(system.defaults, dict) and isinstance(faults := system.defaults.get("faults"), str):
+        names = (name.strip() for name in faults.split(","))
+        system.defaults = {**system.defaults, "faults": [name for name in names if name not in ("", "none")]}

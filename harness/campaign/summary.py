@@ -41,7 +41,7 @@ from .baseline import DamagedBaselineError, judge_bounds
 from .known_rates import with_rates
 from .totals import MAX_LISTED_RUNS, MORE_TIME, OUTCOMES, TestCounts, Totals
 from .triage import CampaignFinding, what_was_found
-from .verdicts import judge_tests
+from .verdicts import JudgedTest, judge_tests
 
 if TYPE_CHECKING:
     import datetime as dt
@@ -166,7 +166,7 @@ def summarise(
             if test_counts.test.canary
         ],
         "tests": [test.to_json() for test in judged if not test.counts.test.canary],
-        "undone": [] if interrupted else to_json([*_undone(found, tests), *totals.undone]),
+        "undone": [] if interrupted else to_json([*_undone(found, judged), *totals.undone]),
         "coverage": [
             {
                 **dict(zip(("system", "on", "workload", "fault"), key, strict=True)),
@@ -241,13 +241,13 @@ def _about_unlisted(unlisted: Mapping[str, Sequence[RunResult]]) -> str:
     return " ".join(sentences)
 
 
-def _undone(found: Sequence[CampaignFinding], tests: Sequence[TestCounts]) -> Iterator[Undone]:
+def _undone(found: Sequence[CampaignFinding], tests: Sequence[JudgedTest]) -> Iterator[Undone]:
     """Yield the replays, runs and repeats for which the campaign had no time."""
     for shown in found:
         if shown.night.is_postponed and shown.finding.state not in CLOSED:
             yield Undone(what="replay", name=shown.finding.id, told=f"the replay of {shown.finding.id}")
-    for counts in tests:
-        if counts.too_few:
+    for counts, failing, _ in tests:
+        if counts.too_few and not failing:
             yield Undone(what="runs", name=counts.test.key, told=f"enough runs of {counts.title}")
         if counts.unsettled:
             yield Undone(what="outage", name=counts.test.key, told=f"settling an outage of {counts.title}")

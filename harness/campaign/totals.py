@@ -168,7 +168,7 @@ class TestCounts:
         runs = self.real_runs
         return bool(runs) and all(run.verdict == FAILED and Cause.SET_UP in run.causes for run in runs)
 
-    def doubts(self) -> Iterator[Doubt]:
+    def doubts(self, *, may_be_short: bool = False) -> Iterator[Doubt]:
         """Yield the reasons why this test can't count as passed, even if no run had a violation."""
         test = self.test
         runs = self.outcomes.total()
@@ -194,7 +194,7 @@ class TestCounts:
         too_few_left = () if test.bugs else doubts_about_known_runs(self.known_runs, self.outcomes["valid"])
         for doubt in (*conclude_search(self.search, may_be_short=True).doubts, *too_few_left):
             yield Doubt(doubt.cause, f"{name}: {doubt.sentence}")
-        if few := self.too_few:
+        if not may_be_short and (few := self.too_few):
             yield Doubt(Cause.TESTED_TOO_LITTLE, f"{name} had {few}. {MORE_TIME}")
 
 

@@ -74,7 +74,7 @@ def judge_tests(
         for shown in own:
             sentences += _doubts_about_finding(shown, tests)
         doubts = [Doubt(Cause.NOT_DECIDED, f"{counts.title}: {sentence}") for sentence in sentences]
-        judged.append(JudgedTest(counts, failing, [*doubts, *counts.doubts()]))
+        judged.append(JudgedTest(counts, failing, [*doubts, *counts.doubts(may_be_short=bool(failing))]))
     return judged
 
 

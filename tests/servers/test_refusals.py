@@ -10,8 +10,10 @@ from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.generate.space import Limits, open_space
+from splitbrain.servers import Servers
 from splitbrain.servers.launch import Deployment, describe
 from splitbrain.spec.options import run_words
+from splitbrain.systems import System
 
 TOY = Path(__file__).with_name("toy.py")
 
@@ -122,3 +124,9 @@ def test_a_campaign_runs_a_server_on_netns_with_each_value_of_a_setting(tmp_path
     path.write_text(path.read_text().replace("mode =", "mood ="))
     with pytest.raises(UsageError, match=r"night.toml:4:\d+: toy has no setting 'mood'"):
         read_plan(path)
+
+
+@pytest.mark.parametrize("base", [Servers, System])
+@pytest.mark.parametrize(("text", "faults"), [("none", []), ("kill, power-cut", ["kill", "power-cut"])])
+def test_default_faults_may_be_given_as_on_the_command_line(base, text, faults):
+    assert type("Db", (base,), {"defaults": {"faults": text}}).defaults["faults"] == faults
