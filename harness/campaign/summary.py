@@ -249,7 +249,7 @@ def _undone(found: Sequence[CampaignFinding], tests: Sequence[JudgedTest]) -> It
     for counts, failing, _ in tests:
         if counts.too_few and not failing:
             yield Undone(what="runs", name=counts.test.key, told=f"enough runs of {counts.title}")
-        if counts.unsettled:
+        if counts.unsettled and not counts.test.canary:
             yield Undone(what="outage", name=counts.test.key, told=f"settling an outage of {counts.title}")
 
 

@@ -99,6 +99,7 @@ def test_a_mark_covers_its_own_bug_with_its_own_settings_and_nothing_else(night)
     strict = night(lazy=(3,), always=(3,), seed=0)
     assert verdicts(strict) == ["invalid", "valid"]
     assert strict["findings"][0]["id"] == f"{finding['id']}-with-default-settings"
+    assert "did not show" not in strict["findings"][0]["told_settings"]
 
     assert main(["findings", "known", finding["id"], "--until=2999-01-01", "--any-setting", "--allow=."]) == 0
     assert night(lazy=(3,), always=(3,), seed=0)["exit_code"] == 0

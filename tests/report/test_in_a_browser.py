@@ -537,6 +537,25 @@ def test_a_row_of_the_story_leads_to_its_messages(report):
     assert stretch["y"] <= answer["y"] + answer["height"] <= stretch["y"] + stretch["height"]
 
 
+def test_back_from_the_messages_leads_to_the_story_after_the_timeline_was_moved(report):
+    report.get_by_role("button", name="Move left").click()
+    report.wait_for_function("() => location.hash.includes('from=')")
+    report.locator(".story-row.wrong").click()
+    playwright.expect(report.locator(".moment")).to_be_in_viewport()
+    report.go_back()
+    playwright.expect(report.locator(".story-row.wrong")).to_be_in_viewport()
+
+
+def test_the_time_axis_keeps_the_zoom(report):
+    report.get_by_label("time axis").check()
+    at_home = window(report)
+    report.get_by_label("time axis").uncheck()
+    for _ in range(3):
+        report.get_by_role("button", name="Zoom out").click()
+    report.get_by_label("time axis").check()
+    assert window(report) != at_home
+
+
 def test_the_axis_dates_a_fault_by_its_own_line(visit, tmp_path):
     kill = {"process": "nemesis", "type": "info", "f": "kill"}
     lines = calls_on_nodes()
