@@ -19,6 +19,7 @@ from splitbrain.errors import UsageError
 from splitbrain.main import main
 from splitbrain.report.campaign import CampaignLine
 from splitbrain.store.directory import is_run
+from tests.campaign.tin import let_short_nights_pass
 from tests.plugins.test_loaded_code import write_pot
 from tests.servers.own_servers import dead_port
 
@@ -208,6 +209,7 @@ def test_a_worker_that_outlives_an_edit_tests_the_new_code_and_stops_a_node_that
         return main(["campaign", "night.toml", "--allow=.", "--cluster", f"tcp://127.0.0.1:{dask.port}"])
 
     monkeypatch.chdir(dask.folder)
+    let_short_nights_pass(monkeypatch)
     system = write_pot(dask.folder, 1)
     assert night() == 0
     write_pot(dask.folder, 0)

@@ -40,6 +40,7 @@ from splitbrain.search.verdict import verdict_of, verdict_of_crashes
 from splitbrain.store.run_journals import RunResult
 from splitbrain.sweep.grid import Crash, Experiment, Grid, Result
 from splitbrain.sweep.verdict import verdict_of_sweep
+from tests.campaign.tin import let_short_nights_pass
 
 TESTS = Path(__file__).parents[1]
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
@@ -130,7 +131,8 @@ def sweep(defect, _monkeypatch, _folder):
     return verdict_of_sweep(space, swept, progress)["valid"] is True
 
 
-def campaign(defect, _monkeypatch, folder):
+def campaign(defect, monkeypatch, folder):
+    let_short_nights_pass(monkeypatch)
     bug = f'bug = "{BUG}"\n' if defect.bugs else ""
     (folder / "night.toml").write_text(f'runs = 9\n[[tests]]\nsystem = "kv"\nfaults = "kill"\n{bug}')
     opened = open_campaign(folder / "night.toml", folder / "store", NOW)

@@ -49,10 +49,14 @@ def explore(system, folder):
     return call(("explore", system, "--runs", 100, "--seed", 1, "--jobs", 1), cwd=folder)
 
 
-def campaign(system, folder):
-    plan = f"seed = 1\nshrink = 0\n\n[[tests]]\nsystem = {json.dumps(system)}\nruns = 20\n"
+def campaign(system, folder, runs=20):
+    plan = f"seed = 1\nshrink = 0\n\n[[tests]]\nsystem = {json.dumps(system)}\nruns = {runs}\n"
     (folder / "night.toml").write_text(plan)
     return call(("campaign", "night.toml", "--jobs", 1, "--allow", "store.py"), cwd=folder)
+
+
+def campaign_that_can_pass(system, folder):
+    return campaign(system, folder, runs=100)
 
 
 COMMANDS = [run_simulated, explore, campaign]
@@ -69,7 +73,7 @@ def test_a_store_that_serves_less_fails(command, defect, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.sampled(3)
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("command", [run_simulated, explore, campaign_that_can_pass])
 @pytest.mark.parametrize("twin", TWINS)
 def test_its_twin_passes(command, twin, tmp_path):
     ended = command(write_store(tmp_path, twin), tmp_path)
