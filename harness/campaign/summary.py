@@ -39,7 +39,7 @@ from ..verdict import Cause
 from .absent_hosts import read_absences
 from .baseline import DamagedBaselineError, judge_bounds
 from .known_rates import with_rates
-from .totals import MAX_LISTED_RUNS, MORE_TIME, OUTCOMES, TestCounts, Totals
+from .totals import MAX_LISTED_RUNS, MORE_TIME, OUTCOMES, Totals
 from .triage import CampaignFinding, what_was_found
 from .verdicts import JudgedTest, judge_tests
 
