@@ -595,3 +595,37 @@ def test_a_served_finding_can_be_downloaded(visit, detected):
         finally:
             server.shutdown()
     assert {"run.json", "replay.json"} <= {name.partition("/")[2] for name in names}
+
+
+RECORDED_FAILURES = sorted((Path(__file__).parents[2] / "histories/recorded/failures").iterdir())
+IS_IN_VIEW = """frames => frames.flatMap((frame) => {
+  const wrong = frame.querySelector(".figure :is(.bar, .box).stuck");
+  if (!wrong) return [];
+  const box = wrong.getBoundingClientRect(), view = frame.getBoundingClientRect();
+  return [box.left >= view.left - 1 && box.right <= view.right + 1 || box.width > view.width - 20];
+})"""
+
+
+@pytest.mark.parametrize("width", [390, 1280])
+@pytest.mark.parametrize("failure", RECORDED_FAILURES, ids=lambda path: path.stem)
+def test_a_recorded_failure_draws_all_that_it_counts_and_shows_the_wrong_answer(
+    failure, width, visit, tmp_path
+):
+    file = tmp_path / "page.html"
+    assert main(["check", str(failure), "--html", str(file)]) == 1
+    page = visit("about:blank")
+    page.set_viewport_size({"width": width, "height": 900})
+    page.goto(file.as_uri())
+    page.wait_for_selector("html[data-opened]", state="attached")
+    for name in page.locator("#anomalies tbody th").all():
+        name.locator("a").click()
+        example = page.locator(name.locator("a").get_attribute("href")).locator(
+            "xpath=ancestor-or-self::*[@class][1]"
+        )
+        assert example.locator("path.edge:visible").count() > 0, name.inner_text()
+    page.evaluate("() => document.querySelectorAll('details').forEach((each) => { each.open = true; })")
+    page.evaluate("() => new Promise((done) => setTimeout(() => requestAnimationFrame(done)))")
+    assert all(page.locator(".witness .scroll").evaluate_all(IS_IN_VIEW))
+    buttons = page.locator("#spots button").all_inner_texts()
+    assert len(set(buttons)) == len(buttons)
+    assert page.evaluate("() => document.documentElement.scrollWidth") <= width

@@ -1,6 +1,13 @@
 // On a narrow screen a witness's picture scrolls. Begin at the operation that no order explains.
-for (const bar of document.querySelectorAll(".violation .figure :is(.bar, .box).stuck")) {
-  const frame = bar.closest(".scroll");
-  const beyond = bar.getBoundingClientRect().right + 12 - frame.getBoundingClientRect().right;
-  if (beyond > 0) frame.scrollLeft = beyond;
+function revealWrongAnswers(part) {
+  for (const frame of part.querySelectorAll(".witness .scroll")) {
+    const wrong = frame.querySelector(".figure :is(.bar, .box).stuck");
+    if (!wrong) continue;
+    const box = (wrong.closest("g") ?? wrong).getBoundingClientRect(), view = frame.getBoundingClientRect();
+    // If it is wider than the screen, its beginning is shown.
+    frame.scrollLeft += Math.max(0, Math.min(box.right + 12 - view.right, box.left - 4 - view.left));
+  }
 }
+revealWrongAnswers(document);
+// A closed fold has no layout, so its picture is scrolled when it opens.
+document.addEventListener("toggle", (event) => revealWrongAnswers(event.target), true);

@@ -193,8 +193,11 @@ def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECO
         anomalies = [violation.evidence for violation in violations]
         further += _unaffected_by_forgetting(violations, history, forgotten)
     larger_counts = counted_here | counted_by_checker
-    counts = [(levels.in_words(name), count) for name, count in larger_counts.most_common() if count]
-    return Anomalies(holds, counts, is_all, further)
+    # A kind that showed only in the edited history has no example that the page could draw.
+    shown = {*counted_by_checker, *(str(violation.evidence.anomaly) for violation in further)}
+    found = {name: count for name, count in larger_counts.most_common() if count}
+    counts = [(levels.in_words(name), count) for name, count in found.items() if name in shown]
+    return Anomalies(holds, counts, is_all and found.keys() <= shown, further)
 
 
 def _count_new_anomalies(
