@@ -41,12 +41,13 @@ if TYPE_CHECKING:
     from .result import CheckResult
 
 
-def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to decide
+def check_history(  # noqa: C901, PLR0911, PLR0912, PLR0915 - one branch for each way to decide
     history: History,
     model: Model | type[Model],
     *,
     consistency: str | None = None,
     assume: str | None = None,
+    max_staleness: float | None = None,
     initial: Any = UNSET,
     nil_reads: Literal["exact", "any"] = "exact",
     method: str = "auto",
@@ -60,7 +61,8 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
 
     The default level is linearizability, which for transactional models is called strict serializability.
     `assume` is a guarantee that each register of the transactions has by itself
-    (`isolation/stated_order.py`). The other arguments are those of `check_linearizable`.
+    (`isolation/stated_order.py`). With `max_staleness`, a read may be stale by that many seconds
+    (`staleness/`). The other arguments are those of `check_linearizable`.
 
     Raises:
         ModelMismatch: the model doesn't support an operation's shape, or the level.
@@ -68,6 +70,12 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
     """
     model = to_decide(model)
     budget = budget or Budget(timeout, max_memory_mb, clock)
+    if max_staleness:
+        from .staleness.check import check_staleness
+
+        _refuse_other_levels(consistency, assume)
+        options |= {"initial": initial, "nil_reads": nil_reads, "method": method, "budget": budget}
+        return check_staleness(history, model, round(max_staleness * 1e9), **options)
     if isinstance(model, WorkloadModel):
         model.refuse_unused_rules()
     if isinstance(model, ClosedPredicate):
@@ -144,6 +152,14 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
     if result.valid == "unknown":
         remark += advice
     return replace(result, checker=level, reason=result.reason + remark)
+
+
+def _refuse_other_levels(consistency: str | None, assume: str | None) -> None:
+    if consistency not in (None, LINEARIZABLE, STRICT) or assume:
+        raise ModelMismatch(
+            "A bound on staleness weakens linearizability, and no other level. Leave out either "
+            "--max-staleness, or --consistency and --assume."
+        )
 
 
 def is_transactional(model: Model) -> bool:

@@ -85,6 +85,8 @@ class CheckResult:
     """For an unknown result, the advice in `reason` that still applies if another method fails as well."""
     is_overruled: bool = False
     """Whether the result is unknown because a second check disproved the violation that was found."""
+    staleness: Mapping[str, Any] | None = None
+    """How stale the reads were, if that was measured. A verdict has it among its `measurements`."""
 
     def __post_init__(self) -> None:
         false_unless_valid(self, "valid")

@@ -191,3 +191,10 @@ def with_text_keys(value: Any) -> Any:
     if not isinstance(value, Mapping):
         return value
     return {str(key) if type(key) is int else key: each for key, each in value.items()}
+
+
+def show_duration(nanoseconds: int) -> str:
+    """Return a duration as an option takes it, such as "477 ms" or "1.5 s"."""
+    if nanoseconds < 10**9:
+        return f"{nanoseconds / 10**6:g} ms"
+    return f"{nanoseconds / 10**9:.9g} s"

@@ -69,7 +69,8 @@ ANOMALIES = {
 
 def in_words(anomaly: str) -> str:
     """Return the name of an anomaly with what it means."""
-    return f"{anomaly} ({ANOMALIES[anomaly.removesuffix(PROCESS).removesuffix(REALTIME)]})"
+    meaning = ANOMALIES.get(anomaly.removesuffix(PROCESS).removesuffix(REALTIME))
+    return anomaly if meaning is None else f"{anomaly} ({meaning})"
 
 
 class Level(NamedTuple):

@@ -10,6 +10,7 @@ The module that checks a `kind` of certificate shows its fields:
     refutation, prices                      refutations.py
     shortfall                               shortfalls.py
     lost-values, bounds                     counts.py
+    bounded-staleness                       staleness.py
     commit-order, anomaly, no-order, ...    isolation/
     workload-valid, workload-anomaly        workloads/
     invariant, invariants-held              raft_notes.py

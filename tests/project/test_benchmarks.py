@@ -21,6 +21,7 @@ IN_CI = {
     "real_search": "kv:ack-before-sync --on sim --cases 2",
     "replay_drift": "note --only clock-clock-runs-back",
     "simulation": "kv --seeds 2",
+    "staleness": "--operations 1000 --rounds 1",
 }
 AT_NIGHT = {
     "alarms": "kv --seeds 2 --runs 0 --jobs 1",

@@ -213,9 +213,10 @@ class WitnessEvidence:
         if self._witness.elements is not None and operation.f == "read":
             few = {"found": len(result)}
             result = self._kinds.calls[self._calls.kinds[number]].result
+        recorded = operation.moved_from or operation
         return few | {
             "position": operation.invoke,
-            **({} if operation.line in (None, operation.invoke + 1) else {"line": operation.line}),
+            **({} if recorded.line in (None, recorded.invoke + 1) else {"line": recorded.line}),
             "process": operation.process,
             "f": operation.f,
             "value": operation.value,
