@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation.level_names import BETWEEN, LevelError, decide_between
@@ -85,7 +85,9 @@ def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
     from splitbrain.checkers.models.guess import choose
 
     # These options make sense only for a sequential model.
-    sequential = options.states_initial or bool(options.stated(("consistency", "nil_reads", "method")))
+    sequential = options.states_initial or bool(
+        options.stated(("consistency", "nil_reads", "method", "max_staleness"))
+    )
     try:
         return choose(history, budget, sequential=sequential)
     except ModelMismatch as mismatch:
@@ -131,20 +133,34 @@ def _refuse_misnamed(history: History, models: Sequence[type[Model]], mismatch: 
     ) from mismatch
 
 
+def search_options(case: HistoryToDecide) -> dict[str, Any]:
+    """Return what a search for a linearization assumes of a history, as the keywords of its check."""
+    history, model, options, budget, initial = case
+    if initial is None and options.states_initial:
+        from .interpretations.initial_state import stated_state
+
+        initial = stated_state(history, model, options, budget)
+    states = None if initial is None else initial.states(history, model)
+    return {
+        "initial": UNSET if states is None else states.initial,
+        "initials": () if states is None else states.initials,
+        "nil_reads": options.nil_reads,
+        "failed_cas": options.failed_cas,
+        "keyed": options.keyed,
+        "method": options.method,
+    }
+
+
 def decide(case: HistoryToDecide) -> CheckResult:
     """Run the checker of the model.
 
     Raises:
         UsageError: the history does not fit the model, or the model does not have the consistency level.
     """
-    history, model, options, budget, initial = case
+    history, model, options, budget, _ = case
     try:
         with answering_for(model):
-            if initial is None and options.states_initial:
-                from .interpretations.initial_state import stated_state
-
-                initial = stated_state(history, model, options, budget)
-            states = None if initial is None else initial.states(history, model)
+            assumed = search_options(case)
 
             def at_level(level: str | None) -> CheckResult:
                 return check_history(
@@ -152,13 +168,9 @@ def decide(case: HistoryToDecide) -> CheckResult:
                     model,
                     consistency=level,
                     assume=options.assume,
-                    initial=UNSET if states is None else states.initial,
-                    initials=() if states is None else states.initials,
-                    nil_reads=options.nil_reads,
-                    failed_cas=options.failed_cas,
-                    keyed=options.keyed,
+                    max_staleness=options.max_staleness,
                     budget=budget,
-                    method=options.method,
+                    **assumed,
                 )
 
             level = options.consistency

@@ -59,6 +59,7 @@ class CommonKeywords(TypedDict, total=False):
     reading: str | os.PathLike[str] | None
     initials: dict[Any, Any] | None
     null: Any
+    max_staleness: float | str | None
     max_memory: int | None
     sensitivity: bool | None
 
@@ -127,8 +128,11 @@ class CheckOptions:
     """Fields that say nothing about the data."""
     reading: str | None = None
     """The text of the file that `--reading` names, so that a certificate needs no other file."""
+    max_staleness: float | None = None
 
     def __post_init__(self) -> None:
+        if self.sensitivity and self.max_staleness:
+            raise UsageError("--sensitivity is measured only for linearizability; leave out --max-staleness.")
         if self.consistency is not None:
             try:
                 object.__setattr__(self, "consistency", level_named(str(self.consistency)))
@@ -142,10 +146,11 @@ class CheckOptions:
         Raises:
             UsageError: an option does not exist, or does not take that value.
         """
-        if isinstance(keywords.get("timeout"), str):
-            from ..support.durations import as_seconds
+        for name in ("timeout", "max_staleness"):
+            if isinstance(keywords.get(name), str):
+                from ..support.durations import as_seconds
 
-            keywords["timeout"] = as_seconds(keywords["timeout"], "`timeout`")
+                keywords[name] = as_seconds(keywords[name], f"`{name}`")
         for name, value in keywords.items():
             _validate(name, value)
         given = {name: value for name, value in keywords.items() if value is not None or name == "initial"}
@@ -203,7 +208,9 @@ def _validate(name: str, value: Any) -> None:
         raise UsageError(f"`reading` must be the path of a TOML file, not {value!r}.")
     if name == "map" and not value.keys() <= set(MAPPABLE):
         raise UsageError(f"The keys of `map` must be splitbrain's field names: {', '.join(MAPPABLE)}.")
-    if name in ("timeout", "max_memory") and not (isinstance(value, int | float) and value >= 0):
+    if name in ("timeout", "max_memory", "max_staleness") and not (
+        isinstance(value, int | float) and value >= 0
+    ):
         raise UsageError(f"`{name}` must be a number of at least 0, not {value!r}.")
 
 

@@ -12,6 +12,7 @@ from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.models.base import WorkloadModel
 from splitbrain.checkers.models.variants import history_for, is_users, to_decide
+from splitbrain.histories.clock import has_real_times
 from splitbrain.histories.errors import TIED, MemoryLimitError, OuterFields
 from splitbrain.histories.history import OK
 
@@ -141,6 +142,11 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
 
         results[0], reading_remarks = try_other_readings(results[0], case, stated, case_of)
         remarks += reading_remarks
+    if _may_have_lagged(results[0], case):
+        from .staleness import with_staleness
+
+        results[0], on_lags = with_staleness(results[0], case._replace(history=history))
+        remarks += on_lags
     result = results[0]
     if (
         result.valid is False
@@ -169,6 +175,12 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         remarks=(*history.notes, *defaults, *dict.fromkeys(remarks)),
         history=history,
     )
+
+
+def _may_have_lagged(result: CheckResult, case: HistoryToDecide) -> bool:
+    if result.valid is True:
+        return bool(case.options.max_staleness)
+    return result.checker == "linearizable" and bool(result.violations) and has_real_times(case.history)
 
 
 def case_of(history: History, options: CheckOptions, budget: Budget) -> HistoryToDecide:

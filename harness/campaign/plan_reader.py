@@ -44,7 +44,13 @@ OPTION = re.compile(r"--([a-z][a-z-]+)")
 COMBINED = ("system", "on", "bug", "workload", "faults")
 """The keys of an entry that may have several values, in the order in which they are validated."""
 
-REAL_ONLY = ("plan", "bounds", "hosts", "jobs", *(flag_of(name).removeprefix("--") for name in NUMBERS))
+REAL_ONLY = (
+    "plan",
+    "bounds",
+    "hosts",
+    "jobs",
+    *(flag_of(name).removeprefix("--") for name in NUMBERS if name != "max_staleness"),
+)
 """The keys of an entry that apply only to real runs."""
 
 SHARED = (
@@ -84,7 +90,7 @@ def _read_durations(document: dict[str, Any]) -> None:
     places = [(document, "hours", 3600), (document, "shrink", 1)]
     if isinstance(entries, list):
         tables = [entry for entry in entries if isinstance(entry, dict)]
-        places += [(table, key, 1) for key in ("time-limit", "recovery") for table in tables]
+        places += [(table, key, 1) for key in ("time-limit", "recovery", "max-staleness") for table in tables]
     for table, key, unit in places:
         text = table.get(key)
         if isinstance(text, str) and not text[-1:].isdigit() and (seconds := seconds_in(text)) is not None:

@@ -182,15 +182,14 @@ class LiveChecker:
         initial = resolved.workload.initial
         self._stream: Stream | None = None
         has_predicates = isinstance(resolved.model, ClosedPredicate)
-        if resolved.model is not None and not has_predicates and set(resolved.of_history) & set(LINEARIZABLE):
+        has_no_stream = has_predicates or bool(resolved.max_staleness)
+        if resolved.model is not None and not has_no_stream and set(resolved.of_history) & set(LINEARIZABLE):
             self._stream = Stream(resolved.model, **({} if initial is None else {"initial": initial}))
-        # Only linearizability has an incremental check, the stream. Isolation levels, and models with reads
-        # by a predicate, are checked on the whole prefix each time.
+        # Only linearizability has an incremental check, the stream. Isolation levels, bounds on staleness and
+        # models with reads by a predicate are checked on the whole prefix each time.
         is_weaker_level = self._stream is None and resolved.model is not None and resolved.model.dependencies
         self._levels = [
-            prop
-            for prop in resolved.of_history
-            if (is_weaker_level or has_predicates) and prop in CONSISTENCY
+            prop for prop in resolved.of_history if (is_weaker_level or has_no_stream) and prop in CONSISTENCY
         ]
         self._resolved = resolved
         # Only a property that overrides `check_so_far` can judge an unfinished run.

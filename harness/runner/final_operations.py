@@ -32,6 +32,8 @@ MIN_SLOW_TIMEOUT_SECONDS = 60.0
 """The least time for an operation such as the read of a whole set. A longer run gives it more."""
 MIN_FINAL_LIMIT_SECONDS = 600.0
 """Final operations that never end are cut short after this long, or after twice the run's time."""
+STALENESS_MARGIN = SECOND // 100
+"""The last reads wait this much longer than the bound on staleness, since a lag of the bound is allowed."""
 
 
 class FinalOperations:
@@ -67,8 +69,14 @@ class FinalOperations:
             final = self._final_operations()  # anew, since they depend on that
         if final is None:
             return
+        self._outwait_staleness()
         self._run.workload.wait_at_least_until(self._run.facts().horizon)
         self._send_own(confined(final))
+
+    def _outwait_staleness(self) -> None:
+        """Wait until a read may no longer miss any write, so that one which does has found a loss."""
+        if bound := round(self._run.spec.staleness_bound(self._run.facts().system) * SECOND):
+            self._waits.until("final", at_most=self._run.now() + bound + STALENESS_MARGIN)
 
     def _send_own(self, operations: Liftable) -> None:
         """Send the workload's final operations in real time, even with `--skip-idle`.
@@ -139,6 +147,7 @@ class FinalOperations:
             self._options,
             self._run.facts,
             self._send_final,
+            self._outwait_staleness,
             backs_off=bool(self._run.spec.checks_refusals),
         )
         if keys := rounds.readable_keys():

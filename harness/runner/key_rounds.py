@@ -69,6 +69,7 @@ class KeyRounds:
 
     If idle time may be skipped, its second argument is a function that returns when their wait began.
     """
+    _before_reads: Callable[[], None] = lambda: None
     backs_off: bool = False
 
     def readable_keys(self) -> list[Any]:
@@ -171,6 +172,8 @@ class KeyRounds:
         self, keys: list[Any], operation: Callable[[Any], Any], *, reads: bool, new_keys: Sequence[Any] = ()
     ) -> None:
         """Perform an operation on every key, through each node."""
+        if reads:
+            self._before_reads()
         facts = self._facts()
         interpreter = self._phases.interpreter
         kind = operation(keys[0])["f"]

@@ -86,7 +86,7 @@ FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
     **dict.fromkeys(
         ("path", "tolerates", "checked_properties", "promises", "skipped_gates", "spares"), _TEXTS
     ),
-    **dict.fromkeys(("startup", "recovery", "stop_grace"), _SECONDS),
+    **dict.fromkeys(("startup", "recovery", "stop_grace", "max_staleness"), _SECONDS),
     **dict.fromkeys(("packages", "settings", "variations", "defaults"), _TABLE),
     "restart": ('True, False or "on-failure"', lambda value: value in (True, False, "on-failure")),
     "one_leader_per_term": ("True or False", lambda value: value is None or isinstance(value, bool)),

@@ -6,6 +6,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from msgspec import UNSET
+
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation.levels import LEVELS, SEQUENTIAL
 from splitbrain.checkers.models import ModelMismatch
@@ -65,6 +67,8 @@ class Resolved:
     """The properties that are checked on the nodes' notes."""
     of_history: Sequence[str] = LINEARIZABLE[:1]
     """The properties that the model decides."""
+    max_staleness: float = 0.0
+    """Seconds by which a read may lag, where linearizability is checked."""
     may_convert_values: bool = False
     """Whether the run is an old one of a user's workload, whose model may expect converted values."""
 
@@ -134,9 +138,34 @@ def resolve(spec: RunSpec) -> Resolved:
             raise UsageError(
                 f"The workload {workload.name} has no consistency levels; leave out --consistency."
             )
+    resolved = with_staleness(resolved, None if spec.max_staleness is UNSET else spec.max_staleness)
     if resolved.model is not None and is_users(resolved.model) and not spec.leaves_values:
         resolved = replace(resolved, may_convert_values=True)
     return at_time_scale(resolved, spec)
+
+
+def with_staleness(resolved: Resolved, asked: float | None) -> Resolved:
+    """Return `resolved` with the bound on staleness that was asked for, or else with its system's claim.
+
+    A claim holds only for the workloads that it applies to.
+
+    Raises:
+        UsageError: the bound was asked for, and the workload has no reads that it could apply to.
+    """
+    bound = resolved.system.max_staleness if asked is None else asked
+    if not bound:
+        return resolved
+    from splitbrain.checkers.staleness.earlier_reads import require_reads
+
+    try:
+        if resolved.model is None or not set(resolved.of_history) & set(LINEARIZABLE):
+            raise ModelMismatch("It is not checked for linearizability, so leave out --max-staleness.")  # noqa: TRY301
+        require_reads(resolved.model)
+    except ModelMismatch as error:
+        if asked is None:
+            return resolved
+        raise UsageError(f"The workload {resolved.workload.name} takes no bound. {error}") from error
+    return replace(resolved, max_staleness=bound)
 
 
 def needs_a_library(error: UsageError) -> bool:

@@ -68,6 +68,7 @@ EFFECTS = {
         {"bugs": ["ack-before-sync"]},
         lambda run: "seeded-bug-found" in {sanity_check.gate for sanity_check in run.verdict.gates},
     ),
+    "max_staleness": ({"max_staleness": "200ms"}, lambda run: "up to 200 ms" in run.verdict.checks[0].reason),
     "consistency": (
         {"consistency": "sequential", "workload": "register"},
         lambda run: "sequential" in run.checks,

@@ -8,6 +8,8 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from msgspec import UNSET
+
 from ...backends.capabilities import NETNS, is_simulated
 from ...plugins.allowed_code import CODE, allowing
 from ...runner.prepare import RunOptions
@@ -70,6 +72,7 @@ def run_command(record: RunRecord) -> str:
         plan="plan.json",
         bugs=spec.bugs,
         promises=spec.promises,
+        max_staleness=None if spec.max_staleness is UNSET else spec.max_staleness,
         **{name: getattr(spec, name) for name in ("rate", "concurrency", "operation_timeout", "seed")},
     )
     copies = {file.original: f"./{CODE}/{file.path}" for file in record.code}

@@ -16,10 +16,12 @@ A history's times are nanoseconds, the script's are microseconds, and a verdict'
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import Counter
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.checkers.isolation.levels import in_words
 from splitbrain.histories.clock import SECOND, origin_of
 from splitbrain.histories.history import LAST
 
@@ -29,6 +31,7 @@ from ..documents import Json, typed
 from ..documents.verdict import Context, StoredFault, StoredVerdict
 from ..explanation import paragraph, where_the_proof_is
 from ..history_data import MICROSECOND, history_data, key_text, unread_text
+from ..lag_plot import Staleness, draw_lags
 from ..pages import for_script, render
 from ..run_timeline import lanes, notes_data
 from ..story.build import story_of
@@ -36,6 +39,7 @@ from ..text import clock, plural, printable
 from ..verdict import UNDECIDED, WORDS
 from .further import anomalies_of, lost_rows, prefix_of
 from .graph import draw_graph
+from .links import with_links
 from .loss import draw_loss
 from .orders import draw_orders, orders_graph
 from .svg import draw_bars
@@ -87,6 +91,8 @@ class Section(NamedTuple):
     operations: Sequence[OperationRow]
     loss: str = ""
     """The picture of a lost append, with the read that lacks it and the faults between them."""
+    anomaly: str = ""
+    """The name of an anomaly of transactions, with what it means."""
 
     @property
     def focus(self) -> int | None:
@@ -128,7 +134,12 @@ def common_parts(
     if anomalies is not None:
         violations += anomalies.further  # counting the anomalies has found witnesses that the verdict lacks
     in_all = len(violations)
-    violations[1:] = [other for other in violations[1:] if not violations[0].is_same_loss(other)]
+    examples = _first_of_each_kind(violations)
+    violations = [
+        violation
+        for index, violation in enumerate(violations)
+        if index in examples or not violations[0].is_same_loss(violation)
+    ]
     sections = _make_sections(violations, verdict.context, history)
     longest_valid_prefix = prefix_of(violations[0], verdict, history, proof) if violations else None
     timeline = _timeline_parts(verdict, file, sections, proof, more or {}, with_charts=with_charts)
@@ -143,6 +154,7 @@ def common_parts(
         # For `further.html`.
         "prefix": longest_valid_prefix,
         "anomalies": anomalies,
+        "examples": {section.anomaly: number for number, section in reversed(list(enumerate(sections)))},
         "of_same_loss": in_all - len(violations),
         "lost": lost_table,
         "lost_in_all": lost_count,
@@ -171,14 +183,17 @@ def _make_sections(
 
 def _choose_violations(violations: Sequence[StoredViolation]) -> list[int]:
     """Return the indices of the violations to show: the first of each kind, and then the repetitions."""
-    first_of_kind: dict[str, int] = {}
-    repetitions = []
+    examples = _first_of_each_kind(violations)
+    repetitions = [index for index in range(len(violations)) if index not in examples]
+    return [*examples, *repetitions][: max(MAX_WITNESSES, len(examples))]
+
+
+def _first_of_each_kind(violations: Sequence[StoredViolation]) -> list[int]:
+    """Return the index of the first violation of each kind. Each anomaly of transactions is a kind."""
+    first: dict[tuple[str, str | None], int] = {}
     for index, violation in enumerate(violations):
-        if violation.kind in first_of_kind:
-            repetitions.append(index)
-        else:
-            first_of_kind[violation.kind] = index
-    return [*first_of_kind.values(), *repetitions][:MAX_WITNESSES]
+        first.setdefault((violation.kind, violation.evidence.anomaly), index)
+    return list(first.values())
 
 
 def _with_unread_fields(row: OperationRow, history: History) -> OperationRow:
@@ -226,7 +241,7 @@ def _timeline_parts(
 ) -> dict[str, Any]:
     """Return what the templates and the script need for the timeline and the charts."""
     with_operations = [section for section in sections if section.operations]
-    spots = [_spot(section) for section in with_operations]
+    spots = _named_apart([_spot(section) for section in with_operations])
     opens_at_position = with_operations[0].focus if with_operations else None
     history = file.history
     data = history_data(file, opens_at_position, proof if verdict.valid is True else None)
@@ -242,6 +257,7 @@ def _timeline_parts(
         "operations": len(history),
         "notes": list(history.notes),
         "has_faults": bool(data["faults"]),
+        "lag_plot": draw_lags(typed(Staleness, verdict.measurements.get("staleness") or {}), data["faults"]),
         "origin": _describe_origin(history),
         **charts,
         "data": for_script({**data, "spots": spots, **charts, **more}),
@@ -332,8 +348,11 @@ def _facts(verdict: StoredVerdict, history: History) -> Iterator[tuple[str, str]
 def section_of(violation: StoredViolation, context: Context, name: str) -> Section:
     """Return what `violation.html` needs of a violation. `name` tells its picture from others on the page."""
     witness = witness_of(violation, context)
+    anomaly = violation.evidence.anomaly
     labels = {operation.position: operation.label for operation in witness.operations}
     graph = bool(witness.operations) and all(operation.steps for operation in witness.operations)
+    if graph and not witness.cycle:
+        witness = with_links(witness, anomaly)
     cited = [operation for operation in witness.cited if operation.position is not None]
     return Section(
         witness=witness,
@@ -342,6 +361,7 @@ def section_of(violation: StoredViolation, context: Context, name: str) -> Secti
         orders=draw_orders(orders_graph(violation)),
         operations=[_row(operation, witness, labels) for operation in witness.operations or cited],
         loss=draw_loss(witness, f"{name}-loss") if graph else "",
+        anomaly=printable(in_words(anomaly)) if anomaly else "",
     )
 
 
@@ -378,9 +398,19 @@ def _spot(section: Section) -> dict[str, Any]:
     """Return the data with which the page's script jumps to a violation, and highlights its operations."""
     witness, rows = section.witness, section.operations
     key = None if witness.key is None else key_text(witness.key)
+    what = section.anomaly.partition(" ")[0] or witness.kind
     return {
-        "name": f"{witness.kind}, {plural(len(rows), 'operation')}" if key is None else f"key {key}",
+        "name": f"{what}, {plural(len(rows), 'operation')}" if key is None else f"key {key}",
         "key": key,
         "focus": section.focus,
         "marks": [[row.event.position, row.role, row.why] for row in rows],
     }
+
+
+def _named_apart(spots: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Add its number to the name of each spot that shares it, since each gets a button."""
+    counts = Counter(spot["name"] for spot in spots)
+    return [
+        {**spot, "name": f"{spot['name']} ({number})"} if counts[spot["name"]] > 1 else spot
+        for number, spot in enumerate(spots, start=1)
+    ]
