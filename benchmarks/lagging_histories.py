@@ -34,7 +34,8 @@ def lagging(
         key = draw.choice(KEYS)
         times, held = versions[key]
         flawed = flaw if number == count // 2 else ""
-        sent: int | None
+        f = "read"
+        sent: int | None = None
         if flawed == "lost" or (key != frozen and not flawed and draw.random() < SHARE_OF_WRITES):
             f, sent = ("add", 1) if is_counter else ("write", draw.randrange(values) if values else number)
             got = sent
@@ -44,10 +45,10 @@ def lagging(
                 times.append(at)
                 held.append(held[-1] + 1 if is_counter else sent)
         elif flawed:
-            f, sent, got = "read", None, NEVER_WRITTEN
+            got = NEVER_WRITTEN
         else:
             seen_at = at - draw.randint(0, round(lag * SECOND))
-            f, sent, got = "read", None, held[bisect_right(times, seen_at) - 1]
+            got = held[bisect_right(times, seen_at) - 1]
         common = {"process": number % CLIENTS, "f": f, "key": key}
         lines.append({"time": at - draw.randint(1, STEP), "type": "invoke", "value": sent, **common})
         lines.append({"time": at + draw.randint(1, STEP), "type": "ok", "value": got, **common})

@@ -33,7 +33,8 @@ def unwrapped(certificate: Mapping[str, Any]) -> tuple[int, dict[str, Any]]:
     Raises:
         RejectedError: one of the two is malformed.
     """
-    bound, proof = certificate.get("max_staleness"), certificate.get("proof")
+    bound = certificate.get("max_staleness")
+    proof = certificate.get("proof")
     if type(bound) is not int or bound <= 0:
         raise RejectedError(f"The certificate's `max_staleness` must be nanoseconds, not {show(bound)}.")
     if not isinstance(proof, dict) or proof.get("kind") not in PROOFS:

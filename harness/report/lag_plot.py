@@ -34,7 +34,8 @@ def draw_lags(staleness: Staleness, faults: Sequence[FaultSpan]) -> str:
     bound = staleness.max_staleness or 0.0
     worst = max(lag for _, lag in staleness.lags)
     highest = max(worst, bound) or 0.001
-    first, last = min(0.0, staleness.lags[0][0]), max(staleness.lags[-1][0], 0.001)
+    first = min(0.0, staleness.lags[0][0])
+    last = max(staleness.lags[-1][0], 0.001)
 
     def x(time: float) -> float:
         return LEFT + (min(max(time, first), last) - first) / (last - first) * (WIDTH - LEFT - RIGHT)
