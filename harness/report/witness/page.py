@@ -133,7 +133,7 @@ def common_parts(
     anomalies = anomalies_of(verdict, history)
     if anomalies is not None:
         violations += anomalies.further  # counting the anomalies has found witnesses that the verdict lacks
-    in_all = len(violations)
+    of_same_loss = sum(violations[0].is_same_loss(other) for other in violations[1:])
     examples = _first_of_each_kind(violations)
     violations = [
         violation
@@ -155,7 +155,7 @@ def common_parts(
         "prefix": longest_valid_prefix,
         "anomalies": anomalies,
         "examples": {section.anomaly: number for number, section in reversed(list(enumerate(sections)))},
-        "of_same_loss": in_all - len(violations),
+        "of_same_loss": of_same_loss,
         "lost": lost_table,
         "lost_in_all": lost_count,
         **timeline,
