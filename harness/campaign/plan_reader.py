@@ -85,7 +85,7 @@ def read_plan(path: Path) -> tuple[CampaignPlan, tuple[Test, ...]]:
 
 
 def _read_durations(document: dict[str, Any]) -> None:
-    """Replace durations such as "5m" by numbers. Any other text stays, and is refused with its place."""
+    """Replace texts such as "5m" and "1.5" by numbers. Any other text stays, and is refused with its place."""
     entries = document.get("tests")
     places = [(document, "hours", 3600), (document, "shrink", 1)]
     if isinstance(entries, list):
@@ -93,8 +93,8 @@ def _read_durations(document: dict[str, Any]) -> None:
         places += [(table, key, 1) for key in ("time-limit", "recovery", "max-staleness") for table in tables]
     for table, key, unit in places:
         text = table.get(key)
-        if isinstance(text, str) and not text[-1:].isdigit() and (seconds := seconds_in(text)) is not None:
-            table[key] = seconds / unit
+        if isinstance(text, str) and (seconds := seconds_in(text)) is not None:
+            table[key] = seconds if text.rstrip()[-1:].isdigit() else seconds / unit
 
 
 class _Reader:

@@ -10,6 +10,8 @@ import re
 import tomllib
 from typing import TYPE_CHECKING, Any
 
+from ..support.pasted_toml import without_paste_marks
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -24,6 +26,7 @@ def locate(text: str, path: Path, *, key: bool = False) -> tuple[int, int]:
     With `key` it is always that of the key. If it can't be found, as when a key is spelt with escapes, the
     parent's position is returned.
     """
+    text = without_paste_marks(text)
     document = tomllib.loads(text)
     for end in range(len(path), 0, -1):
         for word, place, is_key in _words(document, path[:end]):

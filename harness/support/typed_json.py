@@ -140,10 +140,12 @@ def parse_toml(text: str, path: Path) -> dict[str, Any]:
     """
     import tomllib
 
+    from .pasted_toml import without_paste_marks
+
     if re.search(_LONG_KEY, text):  # the parser needs quadratic time and memory for it
         raise UsageError(f"{path} is nested too deeply: {limits.NESTING.exceeded()}.")
     try:
-        return tomllib.loads(text)
+        return tomllib.loads(without_paste_marks(text))
     except RecursionError as error:
         raise UsageError(f"{path} is nested too deeply: {limits.NESTING.exceeded()}.") from error
     except ValueError as error:
@@ -152,7 +154,7 @@ def parse_toml(text: str, path: Path) -> dict[str, Any]:
         line, column = (at[1], at[2]) if at and at[1] else end
         place = f"{path}:{line}:{column}" if at else path
         found = text.split("\n")[int(line) - 1][int(column) - 1 :][:1] if at else ""
-        # A no-break space or a curly quote, pasted from a page, looks right to the eye.
+        # A curly quote, pasted from a page, looks right to the eye.
         odd = "" if found.isascii() else f" (it has the character {unicodedata.name(found, ascii(found))})"
         raise UsageError(f"{place}: {re.sub(_TOML_PLACE, '', _without_advice(error))}{odd}.") from error
 

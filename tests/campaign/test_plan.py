@@ -133,3 +133,9 @@ def test_a_dry_run_lists_the_tests_warns_of_a_short_budget_and_writes_nothing(tm
     assert re.search(r"paxos on sim +50%", printed)
     assert "some of the 2 tests will have no run" in printed
     assert not (tmp_path / "store").exists()
+
+
+def test_a_plan_may_be_typed_loosely_or_pasted_from_a_page(tmp_path):
+    clean = plan_of(tmp_path, 'hours = 1.5\n[[tests]]\nsystem = "raft"\n')
+    pasted = plan_of(tmp_path, '```toml\nhours\xa0=\xa0"1.5"\n[[tests]]\nsystem = "Raft"\n```\n')
+    assert (pasted[0].hours, pasted[1]) == (clean[0].hours, clean[1])
