@@ -59,6 +59,7 @@ MORE_TIME = (
 )
 MORE_MEMORY = "More --max-memory may help."
 NO_SUCCESS = "Check that completed operations have the type ok, and not fail or info."
+NO_OPERATIONS = "The history has no operations at all."
 UNVERIFIABLE = "`splitbrain verify` can't confirm this violation, since it has only the built-in models."
 EMPTY_STRINGS = 'Keys without a value were read as "", so every key was taken to begin as the empty string.'
 STATED_INITIAL = "The initial value is the one that the file states. --initial overrides it."
@@ -278,6 +279,8 @@ def _advice(unknown: CheckResult, case: HistoryToDecide) -> str:
         return MORE_MEMORY
     if unknown.cause == Cause.NOT_DECIDED:
         return ""
+    if not history:
+        return NO_OPERATIONS
     return error_of_every_write(history) or ("" if OK in history.status else NO_SUCCESS)
 
 

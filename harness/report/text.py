@@ -20,8 +20,8 @@ MIN_WIDTH, MAX_WIDTH = 40, 160
 GAP = "  "
 MIN_COLUMN_WIDTH = 18
 """A column is made no narrower than this to fit a table; if that is not enough, rows become paragraphs."""
-_UNBREAKABLE = re.compile(r"\d s\b|\b\w{1,12} -> \w{1,12}\b")
-"""Text that stays on one line, such as `3 s` and `1 -> 2`."""
+_UNBREAKABLE = re.compile(r"\d s\b|\b\w{1,12} -> \w{1,12}\b|(?<=\s)--[a-z-]+ '[^']{1,60}'")
+"""Text that stays on one line, such as `3 s`, `1 -> 2` and an option with a quoted value."""
 _BREAKS = re.compile(r"[\t\n\r]+")
 
 

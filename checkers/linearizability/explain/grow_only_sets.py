@@ -49,6 +49,11 @@ _WORDS = {
         "{0} contains {e[0]}.",
         "That element is not in the initial set, and no operation adds it.",
     ),
+    "add-failed": (
+        "{0} contains {e[0]}, although its add failed",
+        "{0} contains {e[0]}.",
+        "That element is not in the initial set, and every add of it failed.",
+    ),
     "initially-there": (
         "{0} lacks {e[0]}, which is in the initial set",
         "{e[0]} is in the initial set.",
@@ -113,8 +118,10 @@ class GrowOnlySets(DataType):
             return None
         if refutation.rule == "lost" and _comes_back(names, refutation):
             refutation = refutation._replace(rule="stale")
+        elif refutation.rule == "never-added" and _has_failed_add(names, refutation):
+            refutation = refutation._replace(rule="add-failed")
         headline, *sentences = _words(names.operations, refutation)
-        if refutation.rule in ("named-twice", "never-added"):
+        if refutation.rule in ("named-twice", "never-added", "add-failed"):
             headline += _also_lost(names, refutation.core[0])
         elif refutation.rule in _MISSED and len(lacking := _lacking(names, refutation.core[0])) > 1:
             headline += f". In all, it lacks {len(lacking):,} acknowledged elements: {some_of(lacking)}"
@@ -133,6 +140,13 @@ def _comes_back(names: Names, refutation: Refutation) -> bool:
     sought = set(map(freeze, refutation.elements or ()))
     reads = (each for each in names.after(refutation.core[0]) if each.f == "read" and each.status == "ok")
     return any(not sought.isdisjoint(map(freeze, each.result or ())) for each in reads)
+
+
+def _has_failed_add(names: Names, refutation: Refutation) -> bool:
+    """Return whether an add of the element was tried before the read ended, and failed."""
+    sought = set(map(freeze, refutation.elements or ()))
+    adds = (each for each in names.others(refutation.core[0]) if each.f == "add")
+    return any(each.status == "fail" and freeze(each.value) in sought for each in adds)
 
 
 def _also_lost(names: Names, number: int) -> str:

@@ -85,9 +85,9 @@ def of_the_table(
     proposals = [] if found is None else found
     proposals.extend(_proposals(invalid, case))
     changes = [each for each in proposals if each.change is not None]
-    for count in range(len(changes) + 1):
-        for chosen in combinations(changes, count):
-            yield from _changed(invalid, case, chosen)
+    every = [chosen for count in range(len(changes) + 1) for chosen in combinations(changes, count)]
+    for chosen in sorted(every, key=lambda chosen: not (len(chosen) == 1 and chosen[0].comes_first)):
+        yield from _changed(invalid, case, chosen)
     for proposal in (each for each in proposals if each.cases):
         reason = f"{proposal.words}: {invalid.reason}"
         yield Alternative(reason, proposal.cases)

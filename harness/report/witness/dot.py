@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 HEADING_CHARS = 90
 BLAMED_STYLE = 'color="#b3261e", penwidth=2.5, fillcolor="#fbe3e1"'
 UNFINISHED_STYLE = 'style="rounded,filled,dashed"'
+ESCAPES = str.maketrans({"\\": "\\\\", '"': '\\"', "&": "&amp;"})
 CYCLE_STYLE = 'color="#b3261e", fontcolor="#b3261e", penwidth=2.2'
 EDGE_STYLES = {
     "real-time": 'color="#5f6368"',
@@ -92,5 +93,5 @@ def _violation(prefix: str, witness: WitnessView) -> Iterator[str]:
 
 def _quoted(*lines: str, left: bool = False) -> str:
     r"""Return lines as one quoted string, with Graphviz's special characters escaped."""
-    escaped = [printable(line).replace("\\", "\\\\").replace('"', '\\"') for line in lines]
+    escaped = [printable(line).translate(ESCAPES) for line in lines]
     return '"' + ("".join(f"{line}\\l" for line in escaped) if left else "\\n".join(escaped)) + '"'

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 HEADS = ("time", "node", "process", "client", "position", "line")
 MIN_LABEL_COLUMNS = 24
+MAX_NAME_COLUMNS = 19
 MAX_LOG_LINES = 12
 MAX_FAULT_ROWS = 12
 MAX_QUOTED_LINES = 10
@@ -164,7 +165,7 @@ def _cells(event: WitnessEvent, *, by_position: bool) -> list[str]:
         event.position if by_position else None,
         None if event.position is None else event.line,
     )
-    return ["" if each is None else str(each) for each in cells]
+    return ["" if each is None else shorten(str(each), MAX_NAME_COLUMNS) for each in cells]
 
 
 def _text(event: WitnessEvent) -> str:
