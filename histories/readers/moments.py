@@ -5,6 +5,8 @@
 31.01.2024 23:59:58,125                   the same, in other orders and with other separators
 Wed, 31 Jan 2024 23:59:58 GMT             with the month's English name, in any position
 2024-01-31 23:59:58.1 +0000 UTC m=+0.1    as Go prints it
+2024-01-31T23:59:58+01:00[Europe/Berlin]  as Java prints it
+Jan 31 23:59:58                           as syslog writes it, without a year
 23:59:58.125                              a time of day
 1m2.5s, 268.7ms                           elapsed time
 {"secs": 5, "nanos": 125}                 Rust's and Protobuf's
@@ -22,6 +24,8 @@ from .json_lines import whole_number
 _NUMBER = re.compile(r"-?\d+([.,]\d+)?")
 _BELOW_MICROSECONDS = re.compile(r":\d\d[.,]\d{6}(\d{1,3})")
 _GO = re.compile(r"(.*\d) ([+-]\d{4}) [A-Z]{3,4}( m=[+-][\d.]+)?")
+_ZONE_NAME = re.compile(r"(?:(?<=\dZ)|(?<=[+-]\d\d:\d\d))\[[\w/+:-]+\]$")
+"""It only repeats the offset before it."""
 _PASSED = re.compile(r"(\d+(?:\.\d+)?)(h|ms|m|s|us|µs|μs|ns)")
 _OTHER = re.compile(
     r"(?:(?P<date>\d{1,4}[-/.]\d\d?[-/.]\d{1,4})[ :T,]+)?"
@@ -37,6 +41,11 @@ _CLOCK = re.compile(
 )
 _FILLERS = re.compile(r"(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*|(?<=\d)(?:st|nd|rd|th)|\bat\b|[-/.,:]")
 _SECOND, _DAY = 10**9, 86_400 * 10**9
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_MICROSECOND = timedelta(microseconds=1)
+_NO_YEAR = 1972
+"""Stands in for a missing year. It has a 29 February, and is earlier than any log."""
+_AFTER_NO_YEAR = (_NO_YEAR + 2 - 1970) * 365 * _DAY
 _UNITS = {"h": 3600 * _SECOND, "m": 60 * _SECOND, "s": _SECOND, "ms": 10**6, "us": 1000, "ns": 1}
 _UNITS |= {"µs": 1000, "μs": 1000}
 EXPECTED = "expected a number, or a date with a time such as 2024-01-31T23:59:58.125Z"
@@ -51,10 +60,13 @@ class Moments:
         """Dates with ambiguous day and month that were seen before the order was known."""
         self._hours = set[int]()
         """Hours of times without a date."""
+        self._months = set[int]()
+        """Months of dates without a year."""
+        self._has_years = False
 
     def read(self, stamp: Any) -> Any:
         """Convert a string or object to a number, or raise `ValueError`. Other values pass through."""
-        if isinstance(stamp, Mapping):
+        if type(stamp) is not str and isinstance(stamp, Mapping):
             parts = {re.split("[_-]", name)[0].lower(): value for name, value in stamp.items()}
             seconds = parts.get("secs", parts.get("seconds"))
             nanoseconds = parts.get("nanos", 0)
@@ -65,18 +77,24 @@ class Moments:
             return stamp
         if number := _NUMBER.fullmatch(stamp):
             return float(stamp.replace(",", ".")) if number[1] else whole_number(stamp)
-        if go := _GO.fullmatch(stamp):
+        if " " in stamp and (go := _GO.fullmatch(stamp)):
             stamp = go[1] + go[2]
+        elif stamp.endswith("]"):
+            stamp = _ZONE_NAME.sub("", stamp)
         try:
-            return _nanoseconds(datetime.fromisoformat(stamp), stamp)
+            moment = _nanoseconds(datetime.fromisoformat(stamp), stamp)
         except ValueError:
-            return self._otherwise(stamp.strip())
+            moment = self._otherwise(stamp.strip())
+        self._has_years |= moment >= _AFTER_NO_YEAR
+        if self._months and self._has_years:
+            raise ValueError("and only some dates have a year: add it to all")
+        return moment
 
     def _otherwise(self, stamp: str) -> int:
         passed = _PASSED.findall(stamp)
         if passed and "".join(map("".join, passed)) == stamp:
             return round(sum(float(count) * _UNITS[unit] for count, unit in passed))
-        found = _OTHER.fullmatch(_with_numbered_month(stamp))
+        found = _OTHER.fullmatch(self._with_numbered_month(stamp))
         if found is None:
             raise ValueError(EXPECTED)
         hour = int(found["hour"])
@@ -117,24 +135,32 @@ class Moments:
             raise ValueError("and its day and month are ambiguous: write dates as 2024-01-31")
         return bool(self._month_first)
 
+    def _with_numbered_month(self, stamp: str) -> str:
+        """Rewrite a time stamp with a month name as 2024-01-31 plus the time. Others pass through."""
+        clock = _CLOCK.search(re.sub(r"(?<=/\d{4}):", " ", stamp))  # web servers write 31/Jan/2024:23:59:58
+        rest = (stamp if clock is None else f"{stamp[: clock.start()]} {stamp[clock.end() :]}").lower()
+        name = _MONTH.search(rest)
+        if clock is None or name is None:
+            return stamp
+        month = _MONTHS.index(name[1]) + 1
+        numbers = _FILLERS.sub(" ", rest.replace(name[0], " ", 1)).split()
+        if len(numbers) == 1:
+            numbers.append(self._missing_year(month))
+        if len(numbers) != 2 or not all(map(str.isdecimal, numbers)):
+            return stamp
+        year, day = numbers if len(numbers[0]) == 4 else reversed(numbers)
+        return f"{'20' * (len(year) == 2)}{year}-{month}-{day} {clock[0]}"
 
-def _with_numbered_month(stamp: str) -> str:
-    """Rewrite a time stamp with a month name as 2024-01-31 plus the time. Others pass through."""
-    clock = _CLOCK.search(re.sub(r"(?<=/\d{4}):", " ", stamp))  # web servers write 31/Jan/2024:23:59:58
-    rest = (stamp if clock is None else f"{stamp[: clock.start()]} {stamp[clock.end() :]}").lower()
-    month = _MONTH.search(rest)
-    if clock is None or month is None:
-        return stamp
-    numbers = _FILLERS.sub(" ", rest.replace(month[0], " ", 1)).split()
-    if len(numbers) != 2 or not all(map(str.isdecimal, numbers)):
-        return stamp
-    year, day = numbers if len(numbers[0]) == 4 else reversed(numbers)
-    return f"{'20' * (len(year) == 2)}{year}-{_MONTHS.index(month[1]) + 1}-{day} {clock[0]}"
+    def _missing_year(self, month: int) -> str:
+        """Return `_NO_YEAR`, or raise `ValueError` if the year decides how far apart the dates are."""
+        self._months.add(month)
+        if self._months >= {12, 1} or self._months >= {2, 3}:
+            raise ValueError("and the log crosses the end of December or February, so add the year")
+        return str(_NO_YEAR)
 
 
 def _nanoseconds(moment: datetime, text: str) -> int:
     """Return the nanoseconds since 1970. The default zone is UTC."""
     moment = moment if moment.tzinfo else moment.replace(tzinfo=UTC)
     below = _BELOW_MICROSECONDS.search(text)  # Go writes nine digits, and the library reads six
-    since = moment - datetime(1970, 1, 1, tzinfo=UTC)
-    return since // timedelta(microseconds=1) * 1000 + int(below[1].ljust(3, "0") if below else 0)
+    return (moment - _EPOCH) // _MICROSECOND * 1000 + int(below[1].ljust(3, "0") if below else 0)

@@ -14,13 +14,15 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Self
 from splitbrain.decoding import CODE_PAGE, Decoder
 from splitbrain.limits import LINE, MEGABYTE, resident_megabytes
 
-from ..errors import HistoryError, MemoryLimitError
+from ..errors import Caveat, HistoryError, MemoryLimitError
 from .packed import Opened, UnpackError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
 CHUNK_BYTES = 1 << 18
+MARK = "\N{BYTE ORDER MARK}"
+"""It begins a line where two files were joined, and is dropped there."""
 UTF8_LETTER = rb"[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2}"
 
 
@@ -66,6 +68,7 @@ class Source:
         self.name = os.fspath(path)
         self.notes: list[str] = []
         self._newlines = 0
+        self._has_ended_line = False
         self._decoder = codecs.getincrementaldecoder("utf-8")()
         try:
             self._file = Opened(path)
@@ -109,6 +112,13 @@ class Source:
             self._ends_lines_with_cr = True
             self._ahead = self._ahead.replace(b"\r", b"\n")
 
+    def skip_title(self, length: int) -> None:
+        """Leave out the first bytes, which are whole lines. The other lines keep their numbers."""
+        title = self._ahead[:length]
+        self._ahead = b"\n" * title.count(b"\n") + self._ahead[length:]
+        lines = sum(bool(line.strip()) for line in title.splitlines())
+        self.notes.append(Caveat(f"skipped {lines} of the file's lines, which are a title"))
+
     def keep_undecodable(self) -> None:
         """Make `read_text` return lone surrogates for bytes that are not UTF-8, and raise nothing."""
         self._decoder.errors = "surrogateescape"
@@ -126,6 +136,9 @@ class Source:
             except UnicodeDecodeError as error:
                 bad = error.object[: error.start].count(b"\n") + self._newlines + 1
                 raise HistoryError(self.name, bad, "not UTF-8") from error
+            is_line_start = self._has_ended_line
+            self._has_ended_line = text.endswith("\n") if text else is_line_start
+            text = (text.removeprefix(MARK) if is_line_start else text).replace(f"\n{MARK}", "\n")
         self._newlines += text.count("\n")
         return text
 
@@ -145,9 +158,14 @@ class Source:
             end = data.rfind(b"\n", len(rest)) + 1
             text, rest = data[:end], data[end:]
             if text:
-                yield text, False
+                yield self._without_marks(text), False
         if rest:
-            yield rest, True
+            yield self._without_marks(rest), True
+
+    def _without_marks(self, lines: bytes) -> bytes:
+        if not self._as_saved.encoding:  # all was ASCII so far
+            return lines
+        return lines.removeprefix(codecs.BOM_UTF8).replace(b"\n" + codecs.BOM_UTF8, b"\n")
 
     def _take(self, held: int) -> bytes:
         if self._ahead:

@@ -45,7 +45,7 @@ def test_a_month_may_have_its_name(told):
     assert Moments().read(told) == Moments().read("2024-03-05T14:07:00Z")
 
 
-@pytest.mark.parametrize("told", ["31 Feb 2024 10:00:00", "Mar 5 14:07:00", "5 Mar 2024 14:07:00 CET"])
+@pytest.mark.parametrize("told", ["31 Feb 2024 10:00:00", "Mar 14:07:00", "5 Mar 2024 14:07:00 CET"])
 def test_a_date_that_is_impossible_or_incomplete_is_refused(told):
     with pytest.raises(ValueError, match=r"expected|out of range|must be in range"):
         Moments().read(told)
