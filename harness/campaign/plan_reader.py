@@ -85,7 +85,7 @@ def read_plan(path: Path) -> tuple[CampaignPlan, tuple[Test, ...]]:
 
 
 def _read_durations(document: dict[str, Any]) -> None:
-    """Replace texts such as "5m" and "1.5" by numbers. Any other text stays, and is refused with its place."""
+    """Replace texts such as "5m" and "1.5" by numbers. Any other stays, and is refused with its place."""
     entries = document.get("tests")
     places = [(document, "hours", 3600), (document, "shrink", 1)]
     if isinstance(entries, list):

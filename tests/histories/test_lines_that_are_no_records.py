@@ -136,7 +136,7 @@ def test_dates_may_be_written_as_by_java_or_syslog():
 def test_dates_need_their_year_where_it_decides_their_distance(first, second):
     read = Moments().read
     read(f"{first} 23:59:59")
-    with pytest.raises(ValueError, match="a year|the year"):
+    with pytest.raises(ValueError, match=r"a year|the year"):
         read(f"{second} 00:00:01")
 
 
