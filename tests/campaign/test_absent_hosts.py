@@ -39,7 +39,7 @@ def campaign(monkeypatch, capfd):
 
         monkeypatch.setattr(Searches, "run_slice", run_slice)
         Path("night.toml").write_text("seed = 0\n" + PLAN.format('["h1", "h2"]'))
-        code = main(["campaign", "night.toml", "--json", *words])
+        code = main(["campaign", "night.toml", "--allow=night.toml", "--json", *words])
         return code, json.loads(capfd.readouterr().out), seeds
 
     return carry_out
@@ -76,7 +76,7 @@ def test_a_closed_port_is_a_host_that_is_away(capfd):
         closed.bind(("127.0.0.1", 0))
         Path("config").write_text(f"Host h1\nHostName 127.0.0.1\nPort {closed.getsockname()[1]}\n")
         Path("night.toml").write_text(PLAN.format('"h1 config=config"'))
-        assert main(["campaign", "night.toml", "--host-wait=0"]) == 2
+        assert main(["campaign", "night.toml", "--allow=night.toml", "--host-wait=0"]) == 2
     assert "The host h1 has been away since" in capfd.readouterr().out
     assert not next(Path("store").glob("campaigns/*/runs.jsonl")).read_text()
 
