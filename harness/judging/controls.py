@@ -44,10 +44,10 @@ from .rules.usual_refusals import Progress, UsualRefusals, error_of, use_of_key
 from .second_runs import SecondRun
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ..spec.run_spec import RunSpec
-    from .rules.attempts import Attempt
+    from .rules.attempts import Attempt, Track
     from .rules.facts import Facts
     from .rules.judgement import Judgement
 
@@ -182,13 +182,22 @@ def _without_usual_refusals(facts: Facts, control: Control) -> Facts:
 
 
 def _standbys(facts: Facts, kind: str) -> set[str]:
-    """Return the nodes that were asked for a kind of operation, and served none in the end, unlike others."""
-    start, end = facts.before_faults
-    lately = {node: track.within((start + end) // 2, end) for node, track in facts.tracks[kind].items()}
-    serving = {node for node, attempts in lately.items() if any(one.status == "ok" for one in attempts)}
-    refusing = {node for node, attempts in lately.items() if attempts} - serving
+    """Return the nodes that served no operation of a kind in the end, unlike others.
+
+    A node that served nothing at all counts even if it happened not to be asked for this kind.
+    """
+    idle = _refusing_lately(facts, facts.attempts.by_node) or set()
+    refusing = _refusing_lately(facts, facts.tracks[kind])
     # A role that has moved leaves as many standbys as one that has not.
-    return max(refusing, standbys_of(facts, kind), key=len) if serving else set()
+    return idle if refusing is None else max(refusing | idle, standbys_of(facts, kind), key=len)
+
+
+def _refusing_lately(facts: Facts, tracks: Mapping[str, Track]) -> set[str] | None:
+    """Return the nodes that were asked in vain in the control's second half, or None if no node served."""
+    start, end = facts.before_faults
+    lately = {node: track.within((start + end) // 2, end) for node, track in tracks.items()}
+    serving = {node for node, attempts in lately.items() if any(one.status == "ok" for one in attempts)}
+    return {node for node, attempts in lately.items() if attempts} - serving if serving else None
 
 
 def _of_serving_nodes(attempts: Iterable[Attempt]) -> list[Attempt]:
