@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.values import show_duration
 from splitbrain.histories.clock import SECOND
 
+from ..support.typed_json import from_json
 from .documents import Document
 from .svg import MONOSPACE_PIXELS, element, figure, line, rect, text
 
@@ -27,8 +28,9 @@ class Staleness(Document, frozen=True, kw_only=True):
     max_staleness: float | None = None
 
 
-def draw_lags(staleness: Staleness, faults: Sequence[FaultSpan]) -> str:
+def draw_lags(measurement: object, faults: Sequence[FaultSpan]) -> str:
     """Return the plot as SVG, or "" if no lag was measured."""
+    staleness = from_json(Staleness, measurement or {}, "The stored result")
     if not staleness.lags:
         return ""
     bound = staleness.max_staleness or 0.0

@@ -31,7 +31,7 @@ from ..documents import Json, typed
 from ..documents.verdict import Context, StoredFault, StoredVerdict
 from ..explanation import paragraph, where_the_proof_is
 from ..history_data import MICROSECOND, history_data, key_text, unread_text
-from ..lag_plot import Staleness, draw_lags
+from ..lag_plot import draw_lags
 from ..pages import for_script, render
 from ..run_timeline import lanes, notes_data
 from ..story.build import story_of
@@ -257,7 +257,7 @@ def _timeline_parts(
         "operations": len(history),
         "notes": list(history.notes),
         "has_faults": bool(data["faults"]),
-        "lag_plot": draw_lags(typed(Staleness, verdict.measurements.get("staleness") or {}), data["faults"]),
+        "lag_plot": draw_lags(verdict.measurements.get("staleness"), data["faults"]),
         "origin": _describe_origin(history),
         **charts,
         "data": for_script({**data, "spots": spots, **charts, **more}),
