@@ -87,7 +87,7 @@ def _never_served(facts: Facts) -> list[Member]:
     return [
         member
         for member in facts.members
-        if member.name in tracks and member.name not in facts.gone() and not _has_served(facts, member.name)
+        if member.name in tracks and member.name not in facts.gone() and not has_served(facts, member.name)
         if _stood_by_in_control(facts, member.name)
         or any(has_lasted(tracks[member.name].within(*span), facts.recovery) for span in facts.quiet)
     ]
@@ -98,7 +98,7 @@ def _stood_by_in_control(facts: Facts, node: str) -> bool:
     return bool(standbys) and all(node in nodes for nodes in standbys)
 
 
-def _has_served(facts: Facts, node: str) -> bool:
+def has_served(facts: Facts, node: str) -> bool:
     """Return whether a node served while no fault hit it. Under one, its peers may answer in its name."""
     hits = [
         Span(start, FOREVER if fault.cleared is None else fault.cleared + facts.recovery)

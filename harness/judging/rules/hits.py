@@ -20,6 +20,7 @@ from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import Caveat
 
 from ...agent.disk.crash_points import WITHOUT_DATA
+from .each_node import has_served
 from .excuses import harm_behind_exit
 from .facts import LOAD, once_for_facts
 from .roles import spares_of
@@ -118,7 +119,7 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
     tracks = {node: facts.attempts.by_node[node] for node in facts.system.served_by(members_at_work(facts))}
     if unasked := [node for node, track in tracks.items() if not track.invoked_during(*facts.after_faults)]:
         yield Caveat(f"Not tested: no client asked {listed(unasked)} for anything at the end of the run.")
-    idle = [node for node, track in tracks.items() if track and not track.last_served()]
+    idle = [node for node, track in tracks.items() if track and not has_served(facts, node)]
     if spares := [node for node in idle if node in spares_of(facts)]:
         yield Caveat(f"Not tested: {listed(spares)} never served a request, as the system's `spares` allow.")
     if standbys := [node for node in idle if node not in spares]:
