@@ -94,7 +94,7 @@ def test_plans_past_a_limit_are_refused(refused, plan, said):
     [
         ("hours = 8", "file:1:1: the file has no [[tests]]"),
         ('runs = 1\n[[tests]]\nsystem = "./\\u0000.py:A"', "has a null character"),
-        ("runs =\N{NO-BREAK SPACE}1", "file:1:7: Invalid value (it has the character NO-BREAK SPACE)"),
+        ("runs = \N{LEFT DOUBLE QUOTATION MARK}1", "file:1:8: Invalid value (it has the character LEFT"),
         ("runs = 1.5", "must be a whole number or null, not one with a decimal point"),
         ("runs = " + "[" * 500 + "]" * 500, "nesting is 100 levels"),
         ("a." * 100_000 + "a = 1", "nesting is 100 levels"),
