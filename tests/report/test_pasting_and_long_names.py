@@ -44,7 +44,8 @@ def test_graphviz_gets_an_ampersand_as_text(checked, tmp_path):
 
 def test_a_queue_that_answers_empty_is_offered_the_option_for_that(checked):
     rows = [{"op": "dequeue", "result": "EMPTY"}, {"op": "enqueue", "value": "job"}]
-    assert "--null EMPTY" in checked([*rows, {"op": "dequeue", "result": "job"}])
+    printed = checked([*rows, {"op": "dequeue", "result": "job"}])
+    assert "--null EMPTY" in " ".join(printed.split())
 
 
 def test_a_failed_add_is_not_denied(checked):
