@@ -9,8 +9,6 @@ from __future__ import annotations
 import time
 
 MAX_SECONDS = 60.0
-CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
-"""A clock that goes on while the machine sleeps. On macOS, the monotonic one does."""
 
 
 class Suspension:
@@ -18,11 +16,14 @@ class Suspension:
 
     def __init__(self) -> None:
         self._last_turn: float | None = None
+        # This clock goes on while the machine sleeps. On macOS, the monotonic one does.
+        self._clock = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 
     def turn(self) -> str:
         """Note a turn of the loop, and return why the run can't go on, or ""."""
-        now = time.clock_gettime(CLOCK)
-        gap, self._last_turn = now - (self._last_turn or now), now
+        now = time.clock_gettime(self._clock)
+        gap = now - (self._last_turn or now)
+        self._last_turn = now
         if gap <= MAX_SECONDS:
             return ""
         return (

@@ -24,8 +24,9 @@ from typing import TYPE_CHECKING
 from ..agent.digests import digest_of_file
 from ..agent.servers.builds import is_binary
 from ..agent.servers.executed import ARCHIVE_SUFFIXES, CODE_SUFFIXES, library_name
-from ..backends.hosts.bundle import DISTRIBUTION, INTERPRETER, projects_of
+from ..backends.hosts.bundle import INTERPRETER, projects_of
 from ..plugins.build_commands import build_command_of
+from ..support.distribution import DISTRIBUTION
 from .shipping import is_packaged, local_path
 
 if TYPE_CHECKING:

@@ -1,4 +1,4 @@
-"""The gate through which runs leave the machine: as a bug report, a download, or the artifact of a CI job.
+"""The one way by which runs leave the machine: as a bug report, a download, or the artifact of a CI job.
 
 `mask_folder` takes the private files out of a folder of runs (`support/private_files.py`), and masks the
 secrets in all others (`store/masking.py`). That covers the runs of earlier releases too, and those whose

@@ -13,10 +13,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ...backends.hosts.bundle import DISTRIBUTION
 from ...plugins.allowed_code import CODE
 from ...spec.run_code import folders_of
 from ...store.masking import WITH_DATA
+from ...support.distribution import DISTRIBUTION
 from ...support.files import replace_file
 from ...support.kept_secrets import FOLDER, keep
 from ...support.state import cache_folder, state_folder
