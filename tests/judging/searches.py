@@ -23,7 +23,7 @@ from splitbrain.search.real.verdict import verdict_of
 from splitbrain.support.subcommand import Subcommand
 from splitbrain.systems.contract import SECOND
 from splitbrain.verdict import SanityCheck, conclude
-from tests.judging.model import NEEDED, RECOVERY, STARTUP, TICK, Cluster, Defect, Run
+from tests.judging.model import NEEDED, RECOVERY, STARTUP, TICK, Cluster, Defect, Modelled, Run
 
 FAULTS = ("kill", "pause")
 TWO_MINUTES = search.Budget(120, jobs=1)
@@ -58,6 +58,10 @@ class World:
     seed: int = 0
 
 
+class WithSpare(Modelled):
+    spares = ("api2",)
+
+
 class CutOffError(Exception):
     pass
 
@@ -89,6 +93,10 @@ class TimedRun(Run):
                 self.tick()
             self.take_steps()
             self.is_cut_off = False
+
+    def facts(self, **how):
+        facts = super().facts(**how)
+        return replace(facts, system=WithSpare) if self.world.layout == "standby" else facts
 
     def is_overloaded(self):
         start, end = self.world.overload

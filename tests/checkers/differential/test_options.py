@@ -21,6 +21,8 @@ DRAWN |= {"consistency", "method", "map", "rename", "ignore"}
 ELSEWHERE = {
     "assume": "tests/checkers/isolation",
     "reading": "tests/histories/test_twins.py",
+    "max_staleness": "tests/checkers/staleness/test_against_brute_force.py",
+    "missing": "tests/analysis/test_missing.py",
     "format": "tests/analysis/test_injected_bugs.py",
 }
 BEAR_ON_NO_VERDICT = {"timeout", "max_memory", "sensitivity"}

@@ -208,7 +208,7 @@ def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, s
         return CaseRun(
             case,
             case.plan(space),
-            RunResult(system="toy", started="", seed=case.seed, verdict=word, causes=("set-up",)),
+            RunResult(system="toy", started="", seed=case.seed, verdict=word, causes=("harness-error",)),
             1.0,
         )
 

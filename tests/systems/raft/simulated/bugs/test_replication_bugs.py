@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+
 import pytest
 
 from splitbrain.systems import Role
 from splitbrain.systems.raft import RaftSystem
 from splitbrain.systems.system import node_classes
 from splitbrain.testing import NeverHappened
+from splitbrain.testing.failures import IdleStep
 from tests.systems.clusters import MOMENT, RaftCluster
 
 
@@ -150,7 +153,10 @@ def test_one_half_of_figure_8_alone_does_no_harm_in_it(bug):
         bugs = ()
 
     for seed in range(4):
-        with RaftCluster(system=OneHalf, seed=seed) as cluster:
+        never_fired = (
+            pytest.raises(IdleStep, match="never fired") if bug == "no-leader-noop" else nullcontext()
+        )
+        with never_fired, RaftCluster(system=OneHalf, seed=seed) as cluster:
             if bug == "no-leader-noop":
                 # Nothing is ever committed in the last term, so nothing stops its leader: no more to see.
                 with pytest.raises(NeverHappened, match="a commit of S1"):
