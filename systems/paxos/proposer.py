@@ -16,6 +16,8 @@ from .learner import Learner
 
 MAX_BACKOFF = 10
 """A proposer's timeout grows with each round, up to this multiple of the first round's timeout."""
+MAX_TIMEOUT = 0.5
+"""Nor does it grow beyond so many seconds, or a proposer would outwait the system's `recovery`."""
 
 
 class Preparation(NamedTuple):
@@ -63,7 +65,8 @@ class Proposer(Learner):
         self.preparing[key] = Preparation(ballot, promises={})
         self.send(self.of_role("acceptor"), "prepare", key=key, ballot=ballot)
         round_number, _ = ballot
-        timeout = self.settings["patience"] * min(round_number, MAX_BACKOFF)
+        patience = self.settings["patience"]
+        timeout = min(patience * min(round_number, MAX_BACKOFF), max(patience, MAX_TIMEOUT))
         self.timer("give_up", key, delay=timeout * self.random.uniform(1, 2))
 
     def new_ballot(self, key: str) -> list[Json]:

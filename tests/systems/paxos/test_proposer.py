@@ -2,6 +2,7 @@
 
 import pytest
 
+from splitbrain.main import main
 from splitbrain.systems.paxos import Paxos
 from tests.systems.one_node import OneNode
 
@@ -162,3 +163,9 @@ def test_a_learner_that_proposes_nothing_learns_too():
     node = OneNode(Paxos, "learner")
     accepted(accepted(node, 1, [1, "proposer1"], "v"), 2, [1, "proposer1"], "v")
     assert node.notes == [("chosen", {"key": "k", "value": "v"})]
+
+
+@pytest.mark.costly
+def test_a_patient_proposer_that_was_often_outbid_still_decides_within_the_recovery(tmp_path, capsys):
+    main(["explore", "paxos", "--seed", "20270105000043", "--runs", "1", "--store", str(tmp_path)])
+    assert "No violation in 1 run, which is too few" in capsys.readouterr().out
