@@ -398,6 +398,7 @@ def test_a_python_without_wheels_gives_way_unless_the_wheel_needs_it(written, mo
     assert "python:3.15-trixie" in written("gitlab", "raft", "--install", wheel).out
 
 
+@pytest.mark.needs("git")
 def test_the_context_of_a_container_has_no_private_file(tmp_path, capsys):
     subprocess.run(["git", "init", "-q"], check=True)
     Path(".gitignore").write_text("dist\n*.local\n")

@@ -320,6 +320,7 @@ def with_private_files(tmp_path):
     return Bundle([tmp_path], [tmp_path / "adapter.py"])
 
 
+@pytest.mark.needs("git")
 def test_private_files_stay_here_but_what_was_compiled_goes(with_private_files, tmp_path):
     bundle = with_private_files
     bundle.add_text(f"{tmp_path}/app {tmp_path}/build")
@@ -327,6 +328,7 @@ def test_private_files_stay_here_but_what_was_compiled_goes(with_private_files, 
     assert re.search(r"api_pb2.py \(Git ignores it\).* List in `ship`", remark_on_private_files(bundle))
 
 
+@pytest.mark.needs("git")
 def test_a_private_file_that_a_command_names_has_to_be_listed(with_private_files, tmp_path):
     bundle = with_private_files
     bundle.add_listed(tmp_path)  # the whole project is not enough
@@ -339,6 +341,7 @@ def test_a_private_file_that_a_command_names_has_to_be_listed(with_private_files
     assert {"app/deploy_key", "build/db.conf"} < names_in(bundle, tmp_path)
 
 
+@pytest.mark.needs("git")
 def test_the_agents_archive_lacks_the_private_modules_of_a_system(with_private_files, tmp_path):
     left_out = with_private_files.leave_out_private(modules_in(tmp_path / "app"))
     with zipfile.ZipFile(build_archive(tmp_path / "agent.pyz", tmp_path / "app", (), left_out)) as archive:
