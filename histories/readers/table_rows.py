@@ -26,6 +26,9 @@ RULER = re.compile(r"[-+:=| ]*|```\w*")
 ROW_COUNT = re.compile(r"\(?\d+ rows?\b")
 """What a database prints below a table."""
 COMMENT = re.compile(r"#|//|-- ")
+NUMBERED = re.compile(r"#[0-9]+")
+"""A client's name, although it begins like a comment."""
+CLOCK = re.compile(r"[0-9]:[0-9][0-9]")
 TOTAL = re.compile(r"(?i)(?:grand |sub-?)?(?:total|sum)s?:?")
 BEGINS_TOTAL = frozenset("tTsSgG")
 
@@ -112,11 +115,15 @@ class Rows:
             raise HistoryError(self._source.name, line, two)
         self.names = cells
         for number, title in self._above.items():
-            is_filled = len(title) == len(cells) and 2 * sum(map(bool, title)) > len(title)
-            if is_filled and any(map(NUMBER.fullmatch, title)) and not self._header.aligned:
+            if self._may_be_operation(title):
                 above = f"this looks like a row, but the header is in line {line}; move the header to the top"
                 raise HistoryError(self._source.name, number, above)
         self.skipped += len(self._above)
+
+    def _may_be_operation(self, cells: list[str]) -> bool:
+        """Return whether some cells are about as many as a row's, are mostly filled, and hold a time."""
+        is_filled = len(cells) >= len(self.names) - 1 and 2 * sum(map(bool, cells)) > len(self.names)
+        return is_filled and any(NUMBER.fullmatch(cell) or CLOCK.search(cell) for cell in cells)
 
     def _is_no_operation(self, cells: list[str], line: int) -> bool:
         """Return whether some cells are a comment, a row of totals, or the header once more."""
@@ -130,9 +137,11 @@ class Rows:
         if TOTAL.fullmatch(label):
             return len(filled) < len(named) and all(map(NUMBER.fullmatch, others))
         if COMMENT.match(cells[0]):
-            # A client may be called "#2", and a commented-out row may have happened all the same.
-            is_like_row = len(cells) == len(self.names) and 2 * len(filled) > len(named)
-            return not is_like_row or (bool(self._header.aligned) and COMMENT.fullmatch(label) is not None)
+            if not self._may_be_operation(cells):
+                return True
+            if not NUMBERED.fullmatch(cells[0]):
+                both = "this is a comment, but looks like a row; remove its mark if it happened"
+                raise HistoryError(self._source.name, line, f"{both}, or else delete the line")
         return self._header.separator == "|" and len(cells) == 1
 
     def _match_last_separator(self, first_row: list[str]) -> None:
