@@ -4,8 +4,17 @@ from __future__ import annotations
 
 import re
 
-_STRINGS = r"""'''.*?'''|\"\"\"(?:\\.|[^\\])*?\"\"\"|'[^'\n]*'|"(?:\\.|[^"\\\n])*"|#[^\n]*"""
-_PASTED = re.compile(rf"{_STRINGS}|(?P<pasted>^```\w*|[\xa0\u2007\u202f])", re.DOTALL | re.MULTILINE)
+_STRINGS = (
+    r"'''.*?(?:'''|\Z)",
+    r'"""(?:\\.?|[^\\])*?(?:"""|\Z)',
+    r"'[^'\n]*'?",
+    r'"(?:\\.|[^"\\\n])*"?',
+    r"#[^\n]*",
+)
+"""Strings and comments. One without an end matches too, so that no text is scanned twice."""
+_PASTED = re.compile(
+    "|".join([*_STRINGS, r"(?P<pasted>^```\w*|[\xa0\u2007\u202f])"]), re.DOTALL | re.MULTILINE
+)
 
 
 def without_paste_marks(text: str) -> str:
