@@ -193,6 +193,7 @@ def test_log_lines_differ_by_their_words_alone():
             "unknown",
             "no run that passed had the fault pause",
         ),
+        ([("kill", True), ("pause", True), ("kill", "unknown", "set-up")], "unknown", "may hide a bug"),
         ([("kill", True), ("pause", True), *[("kill", "unknown")] * 2], "unknown", "2 of 4 runs"),
         ([*[("kill", True)] * 4, ("pause", True), *[("kill", "unknown")] * 2], "unknown", "for one reason"),
     ],
@@ -200,7 +201,7 @@ def test_log_lines_differ_by_their_words_alone():
 def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, said):
     seeds = iter(range(99))
 
-    def case_run(fault, outcome):
+    def case_run(fault, outcome, cause="harness-error"):
         space = open_space(RunOptions(f"{TOY}:Toy", faults=(fault,)))
         (case,) = cases(space, 1)
         word = "valid" if outcome is True else outcome
@@ -208,7 +209,7 @@ def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, s
         return CaseRun(
             case,
             case.plan(space),
-            RunResult(system="toy", started="", seed=case.seed, verdict=word, causes=("harness-error",)),
+            RunResult(system="toy", started="", seed=case.seed, verdict=word, causes=(cause,)),
             1.0,
         )
 
