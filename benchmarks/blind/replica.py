@@ -126,7 +126,7 @@ class Replica(Node, ABC):
 
     async def feed(self, peer: str, number: int) -> None:
         """Keep one follower up to date. The first update has no entries, and only asks where to begin."""
-        after = None
+        after: int | None = None
         while self.leads(number):
             sent = time.monotonic()
             commit = self.applied
@@ -182,5 +182,5 @@ class Replica(Node, ABC):
 
 def entry_for(request: Message) -> Message:
     """Return the log entry for a client's request, with a ticket that no other request has."""
-    entry = {field: request[field] for field in ("f", "key", "old", "value") if field in request}
+    entry: Message = {field: request[field] for field in ("f", "key", "old", "value") if field in request}
     return {**entry, "ticket": f"{request['client']}-{request['serial']}"}
