@@ -5,6 +5,7 @@
                                                   or {"unfit": {"step": "ports", "why": text}}
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
     {"measure": {sent}}                        -> {"measured": {sent, load}}
+    {"services": {address: ports}}             follows any host's "network", which it repeats when they change
     {"supply": ...}                            -> {"supplied": ...}, see `supplies/depot.py`
     {"open": ...}                              -> {"deploying": {}}, as for any supervisor, {"deployed": {}}
 
@@ -23,6 +24,7 @@ send again.
 from __future__ import annotations
 
 import base64
+import os
 import socket
 import sys
 import time
@@ -37,8 +39,8 @@ from .leftovers import CLOSED, clean, end
 from .load import measure_load
 from .log_times import LOG_TIMES
 from .network.aliases import own_addresses
-from .network.bystanders import services_here
 from .network.host_links import EVERYWHERE
+from .network.ports import open_ports
 from .node_data import compressed, copy_data, data_files
 from .supervisor import Supervisor, raise_open_file_limit
 from .time_limits import LEASES_TO_DEPLOY, stretched
@@ -65,7 +67,7 @@ class HostAgent(Supervisor):
         self._reserved: list[socket.socket] = []
         self._in_order = False
         self.mounts = ExitStack()
-        self.pipe.write({"host": {"identity": identity(directory.parent)}})
+        self.pipe.write({"host": {"identity": identity(directory.parent), "pid": os.getpid()}})
 
     def _handle_command(self, message: dict[str, Any]) -> None:
         if "lease" in message:
@@ -77,6 +79,9 @@ class HostAgent(Supervisor):
             self.pipe.write({"measured": {**message["measure"], "load": measure_load()}})
         elif "reserve" in message:
             self._reserve(**message["reserve"])
+        elif "services" in message:
+            if self._site is not None:
+                self._site.bystanders.update(message["services"])
         elif "supply" in message:
             self.pipe.write(self._depot.answer(message["supply"]))
         elif "open" in message:
@@ -120,7 +125,7 @@ class HostAgent(Supervisor):
                     holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                     self._reserved.append(holder)
                     numbers.append(number)
-        services = services_here() if is_remote else []
+        services = open_ports() if is_remote else []
         self.pipe.write({"network": {"addresses": own_addresses(), "services": services}})
         self.pipe.write({"reserved": reserved})
 

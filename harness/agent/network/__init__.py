@@ -9,4 +9,6 @@ sets those through the interface in `links.py`, which has one implementation for
                           and the sweep's tap.py
 
 `aliases.py` finds a host's other addresses. `removed_rules.py` notices rules that something else has removed.
+On remote hosts, `ports.py` tells the run's ports from others. `door.py` keeps strangers from the former, and
+`bystanders.py` keeps faults from the latter.
 """

@@ -1,8 +1,8 @@
-"""Spares the services that were on the hosts before the run, when a fault hits the link between two hosts.
+"""Spares the other services of the run's hosts, when a fault hits the link between two hosts.
 
-A server's ports are its own business, so the faults match all traffic between two addresses. But a port that
-was open before any node started is certainly somebody else's. Each agent reports those of its host, and the
-rules let their packets pass, on the service's host and on that of its client.
+A server's ports are its own business, so the faults match all traffic between two addresses. But each agent
+watches which ports of its host are somebody else's (`ports.py`), and the controller passes each change on to
+all agents. The rules let the packets of those ports pass, on the service's host and on that of its client.
 
 A node may itself use such a service on a peer's host, and then has to lose it in a partition. So the service
 is not spared on that node's host. If another program there is connected to it too, the fault is refused.
@@ -10,50 +10,61 @@ is not spared on that node's host. If another program there is connected to it t
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from .firewall import Rule
-from .sockets import all_sockets, own_inodes
+from .sockets import all_sockets, held_below
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
+    from .ports import Port, Ports
     from .sockets import Protocol
-
-    Service = tuple[Protocol, int]
-
-
-def services_here() -> list[Service]:
-    """Return the protocol and the port of each socket that other hosts can talk to."""
-    return sorted({(each.protocol, each.port) for each in all_sockets() if each.serves_others})
 
 
 class Bystanders:
     """The other services of a run's hosts, seen from the one whose main address is `here`.
 
-    `services` and `aliases` are by the main address of each host.
+    `services` and `aliases` are by the main address of each host. Only a remote host has `ports`.
     """
 
     def __init__(
-        self, here: str, services: Mapping[str, Sequence[Service]], aliases: Mapping[str, Sequence[str]]
+        self,
+        here: str,
+        services: Mapping[str, Sequence[Port]],
+        aliases: Mapping[str, Sequence[str]],
+        ports: Ports | None = None,
     ) -> None:
-        self._own = [(protocol, port) for protocol, port in services.get(here, ())]
+        self._here = here
+        self._aliases = aliases
+        self._ports = ports
+        self._used: set[tuple[str, Protocol, int]] = set()
+        self.on_change: Callable[[], None] = lambda: None
+        self.update(services)
+
+    def update(self, services: Mapping[str, Sequence[Port]]) -> None:
+        """Take note of the services that the hosts have now."""
+        self._own = [(protocol, port) for protocol, port in services.get(self._here, ())]
         self._of_peers = {
             (address, protocol, port): host
             for host, found in services.items()
-            if host != here
-            for address in (host, *aliases.get(host, ()))
+            if host != self._here
+            for address in (host, *self._aliases.get(host, ()))
             for protocol, port in found
         }
-        self._used: set[tuple[str, Protocol, int]] = set()
+        self._used &= self._of_peers.keys()
+        with suppress(OSError):  # the former rules stay, and the fault's end reports a broken firewall
+            self.on_change()
 
     def look(self) -> None:
         """Stop sparing the services that our nodes are connected to. Raises OSError if others are too."""
-        if not self._of_peers:
+        if self._ports is None:
             return
+        self._ports.look()
         sockets = {each: (each.peer, each.protocol, each.peer_port) for each in all_sockets()}
         clients = {each: service for each, service in sockets.items() if service in self._of_peers}
-        ours = own_inodes() if clients else set()
+        ours = held_below(self._ports.agents).inodes if clients else set()
         self._used |= {service for each, service in clients.items() if each.inode in ours}
         # A connection that has just ended is no longer among ours, but is nobody else's either.
         others = [

@@ -54,6 +54,8 @@ class Rule(NamedTuple):
     header_words: int | None = None
     """Match only TCP segments without data whose header has this length."""
     peer_port: int | None = None
+    is_syn_ack: bool = False
+    """Match only the TCP segment with which a listener accepts a connection."""
 
     @property
     def ipv6(self) -> bool:
@@ -106,11 +108,17 @@ class Firewall(ABC):
 
 
 class Nftables(Firewall):
-    """Our own nftables table. Each change is one transaction, and the counters survive it."""
+    """Our own nftables table. Each change is one transaction, and the counters survive it.
 
-    _there = False
-    _rule_count = 0
-    """The number of our rules, or 0 if they only accept. Then nobody needs to know that they are gone."""
+    With `hits_forwarded`, the rules for leaving packets also match those that this host only forwards.
+    """
+
+    def __init__(self, name: str, journal: UndoJournal, *, hits_forwarded: bool = True) -> None:
+        super().__init__(name, journal)
+        self._leaving_hook = "postrouting" if hits_forwarded else "output"
+        self._there = False
+        self._rule_count = 0
+        """The number of our rules, or 0 if they only accept. Then nobody needs to know that they are gone."""
 
     def check(self) -> None:
         run(["nft", "-c", "-f", "-"], self._script(SAMPLE))
@@ -137,7 +145,7 @@ class Nftables(Firewall):
         table = f"inet {self._name}"
         lines = [f"add table {table}"]
         lines += [f"add counter {table} {name}" for name in {rule.counted_as for rule in rules} if name]
-        for chain, hook in (("arriving", "prerouting"), ("leaving", "postrouting")):
+        for chain, hook in (("arriving", "prerouting"), ("leaving", self._leaving_hook)):
             lines.append(f"add chain {table} {chain} {{ type filter hook {hook} priority {PRIORITY}; }}")
             lines.append(f"flush chain {table} {chain}")
         lines += [f"add rule {table} {self._words(rule)}" for rule in rules]
@@ -155,6 +163,8 @@ class Nftables(Firewall):
             words.append(f"{rule.protocol} {port} {rule.port}")
         if rule.peer_port is not None:
             words.append(f"{rule.protocol} {'dport' if rule.leaving else 'sport'} {rule.peer_port}")
+        if rule.is_syn_ack:
+            words.append("tcp flags & (syn | ack) == syn | ack")
         if rule.protocol == "icmpv6":
             words.append("meta l4proto 58")  # by its number, since a host may lack /etc/protocols
         if rule.header_words is not None:
@@ -248,6 +258,8 @@ class Iptables(Firewall):
             words.append(f"-p {rule.protocol} {port} {rule.port}")
         if rule.peer_port is not None:
             words.append(f"-p {rule.protocol} {'--dport' if rule.leaving else '--sport'} {rule.peer_port}")
+        if rule.is_syn_ack:
+            words.append(f"{'-p tcp ' * (rule.port is None)}--tcp-flags SYN,ACK SYN,ACK")
         if rule.protocol == "icmpv6":
             words.append("-p 58")
         if rule.header_words is not None:
@@ -323,14 +335,16 @@ def _is_local(address: str) -> bool:
     return True
 
 
-def find_firewall(name: str, journal: UndoJournal, lead: str = "Links can't be cut here.") -> Firewall:
-    """Return the firewall that this host has.
+def find_firewall(
+    name: str, journal: UndoJournal, lead: str = "Links can't be cut here.", *, hits_forwarded: bool = True
+) -> Firewall:
+    """Return the firewall that this host has. `hits_forwarded` is as for `Nftables`.
 
     Raises:
         OSError: none works. The message begins with `lead`, and has each tool's error.
     """
     problems = []
-    for firewall in (Nftables(name, journal), Iptables(name, journal)):
+    for firewall in (Nftables(name, journal, hits_forwarded=hits_forwarded), Iptables(name, journal)):
         try:
             firewall.check()
         except OSError as error:

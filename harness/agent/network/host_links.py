@@ -68,6 +68,7 @@ class RealLinks(Links):
         bystanders: Bystanders | None = None,
     ) -> None:
         self._bystanders = bystanders or Bystanders("", {}, {})
+        self._bystanders.on_change = self._spare_anew
         self._aliases = aliases or {}
         self._addresses = addresses
         self._here = here
@@ -165,6 +166,10 @@ class RealLinks(Links):
         if not self._every_port:
             return [Rule(host, port)]
         return [Rule(address) for address in (host, *self._aliases.get(host, ()))]
+
+    def _spare_anew(self) -> None:
+        if self._every_port and any(self._policies.values()):
+            self._apply()
 
     def _apply(self) -> None:
         rules = []

@@ -65,6 +65,7 @@ class ServerLinks(Links):
         bystanders: Bystanders | None = None,
     ) -> None:
         self._bystanders = bystanders or Bystanders("", {}, {})
+        self._bystanders.on_change = self._spare_anew
         self._addresses = addresses
         self._aliases = aliases or {}
         self._peers = {host: peer for peer, (host, _, _) in reversed([*addresses.items()])}
@@ -202,6 +203,10 @@ class ServerLinks(Links):
 
     def _policy(self, link: tuple[str, str]) -> LinkPolicy:
         return combine(links.get(link, NO_POLICY) for links in self._faults.values())
+
+    def _spare_anew(self) -> None:
+        if self._faults:
+            self._apply()
 
     def _apply(self) -> None:
         assert self._firewall is not None

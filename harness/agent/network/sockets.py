@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-import os
+import re
 import sys
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from pathlib import Path
-from typing import Literal, NamedTuple
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from .. import process_tree
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 Protocol = Literal["tcp", "udp"]
 
@@ -23,6 +26,7 @@ class Socket(NamedTuple):
     peer: str
     peer_port: int
     inode: int
+    user: int
 
     @property
     def serves_others(self) -> bool:
@@ -40,20 +44,36 @@ def all_sockets() -> list[Socket]:
             for fields in map(str.split, lines[1:]):
                 if inode := int(fields[9]):
                     peer, peer_port = _endpoint(fields[2])
-                    found.append(Socket(protocol, *_endpoint(fields[1]), str(peer), peer_port, inode))
+                    user = int(fields[7])
+                    found.append(Socket(protocol, *_endpoint(fields[1]), str(peer), peer_port, inode, user))
     return found
 
 
-def own_inodes() -> set[int]:
-    """Return the inodes of the sockets that the processes below this one hold."""
-    inodes = set()
-    for pid in process_tree.descendants(os.getpid()):
-        with suppress(OSError):  # it has ended, or hides from us
-            for descriptor in Path(f"/proc/{pid}/fd").iterdir():
-                with suppress(OSError):
-                    if (name := descriptor.readlink().name).startswith("socket:["):
-                        inodes.add(int(name[len("socket:[") : -1]))
-    return inodes
+class Held(NamedTuple):
+    """The inodes of some processes' sockets, and the users of those processes that don't show theirs."""
+
+    inodes: set[int]
+    hiding_users: set[int]
+
+
+def held_below(agents: Iterable[int]) -> Held:
+    """Return the sockets that some processes and their descendants hold."""
+    held = Held(set(), set())
+    for pid in (pid for agent in agents for pid in (agent, *process_tree.descendants(agent))):
+        with suppress(OSError):  # it has ended
+            try:
+                held.inodes.update(_inodes_of(pid))
+            except PermissionError:
+                users = re.findall(rb"\nUid:(.*)", Path(f"/proc/{pid}/status").read_bytes())[0]
+                held.hiding_users.update(map(int, users.split()))
+    return held
+
+
+def _inodes_of(pid: int) -> Iterable[int]:
+    for descriptor in Path(f"/proc/{pid}/fd").iterdir():
+        with suppress(FileNotFoundError):
+            if (name := descriptor.readlink().name).startswith("socket:["):
+                yield int(name[len("socket:[") : -1])
 
 
 def address_in_table(digits: str) -> IPv4Address | IPv6Address:

@@ -95,7 +95,9 @@ class Hosts(Placement):
         self._all_addresses: dict[str, list[str]] = {}
         """All addresses of each host, by its main one."""
         self._services: dict[str, list[tuple[str, int]]] = {}
-        """The ports that were open on each remote host before the run, by its main address."""
+        """The ports of other services on each remote host, by its main address."""
+        self._agent_processes: dict[str, tuple[str, int]] = {}
+        """By host, the ID of its machine and the process ID of its agent."""
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
         """Each host's answers to the renewals of its lease. Each includes a reading of the host's clocks."""
         self._closing: set[str] = set()
@@ -185,6 +187,11 @@ class Hosts(Placement):
 
     def site_of(self, host: str) -> Mapping[str, Any]:
         site = super().site_of(host) if self._supplier is None else self._supplier.site(host)
+        if self._hosts[host].is_remote:
+            here, _ = self._agent_processes[host]
+            agents = {node: self._agent_processes[home] for node, home in self.homes.items()}
+            residents = {node: pid for node, (machine, pid) in agents.items() if machine == here}
+            site = {**site, "residents": residents}
         if not self._hosts[host].is_exposed:
             return site
         addresses = {address for main, others in self._all_addresses.items() for address in (main, *others)}
@@ -288,10 +295,11 @@ class Hosts(Placement):
         (kind, fields), *_ = message.items()
         match kind:
             case "host":
+                self._agent_processes[host] = fields["identity"][0], fields["pid"]
                 self._admit_agent(host, fields["identity"])
             case "network":
                 self._all_addresses[self.address(host)] = fields["addresses"]
-                self._services[self.address(host)] = fields["services"]
+                self._pass_on_services(host, fields["services"])
             case "reserved":
                 self._ports.update(fields)
             case "deploying":
@@ -311,6 +319,11 @@ class Hosts(Placement):
                 self._store_chunk(**fields)
             case _:
                 self.cluster.heard(host, message)
+
+    def _pass_on_services(self, host: str, services: list[tuple[str, int]]) -> None:
+        self._services[self.address(host)] = services
+        for pipe in self.agents.values():
+            pipe.write({"services": self._services})
 
     def _admit_agent(self, host: str, identity: tuple[str, str]) -> None:
         """Tell a new agent to reserve its nodes' ports, unless its host is in use under another name."""

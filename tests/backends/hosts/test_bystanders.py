@@ -1,19 +1,25 @@
 """On shared hosts, strangers can't reach a test's server, and its faults spare the other services."""
 
+import errno
+import socket
 import subprocess
 import sys
+import threading
+from contextlib import contextmanager, suppress
+from ipaddress import ip_address
+from pathlib import Path
 
 import pytest
 
-from splitbrain.agent.network import bystanders
+from splitbrain.agent.network import bystanders, ports
 from splitbrain.agent.network.link_policy import LinkPolicy
-from splitbrain.agent.network.sockets import Socket
+from splitbrain.agent.network.sockets import Held, Socket
 from splitbrain.backends.base import SetLinks
 from splitbrain.backends.hosts.inventory import NamedHost
-from splitbrain.backends.hosts.made.machines import EquippedMachines
 from splitbrain.runner.deployment import cluster_for
 from splitbrain.runner.prepare import RunOptions, prepare
 from tests.backends.hosts.conftest import Deployed, servers_in
+from tests.backends.hosts.machines import EquippedMachines
 
 SERVER = """
 import select, socket, sys
@@ -22,7 +28,7 @@ while True:
     for listener in select.select(listeners, [], [])[0]:
         listener.accept()[0].close()
 """
-CALLER = "import socket, sys; socket.create_connection((sys.argv[1], int(sys.argv[2])), 1)"
+SERVICE = f"{Path(__file__).parents[3]}/docs/examples/http_store/store.py:Store"
 TEST = """
 from splitbrain.servers import Servers
 
@@ -49,38 +55,94 @@ def hosts(tmp_path_factory, require):
         yield made
 
 
+@contextmanager
+def idle_servers(hosts, folder, names=("h1", "h2"), faults=("partition",)):
+    (folder / "idle.py").write_text(TEST.format(server=SERVER))
+    named = tuple(NamedHost(name, config=str(hosts.config)) for name in names)
+    prepared = prepare(RunOptions(f"{folder}/idle.py:Idle", faults=faults, hosts=named))
+    with cluster_for(prepared.resolved, prepared.spec, folder / "nodes") as cluster:
+
+        def reaches_now(source, port):
+            cluster.turn(0.1)  # which renews the leases
+            return reaches(hosts, source, port)
+
+        yield cluster, reaches_now
+
+
+def reaches(hosts, source, port):
+    address = hosts.network.addresses["h1"]
+    with hosts.network.inside(source), suppress(OSError), socket.create_connection((address, port), 0.5):
+        return True
+    return False
+
+
+def cut(cluster):
+    Deployed(cluster).do(SetLinks("cut", dict.fromkeys([("n1", "n2"), ("n2", "n1")], LinkPolicy(cut=True))))
+
+
 @pytest.mark.cluster
 @pytest.mark.slow
-def test_strangers_stay_out_and_a_partition_spares_another_service(hosts, tmp_path, wait_until):
-    def reaches(source, port):
-        with hosts.network.inside(source):
-            words = [sys.executable, "-c", CALLER, hosts.network.addresses["h1"], str(port)]
-            return subprocess.run(words, capture_output=True, check=False).returncode == 0
-
+@pytest.mark.parametrize("firewall", ["nft", "iptables"])
+def test_strangers_stay_out_and_a_partition_spares_other_services(
+    hosts, tmp_path, wait_until, require, firewall
+):
+    require(firewall)
+    if firewall == "iptables":
+        for name in ("h1", "h2"):
+            hosts.shell(name, "mount --bind /bin/false /usr/sbin/nft")
     hosts.serve("h1", [sys.executable, "-c", SERVER, "7000"])
-    wait_until(lambda: reaches("h2", 7000))
-    (tmp_path / "idle.py").write_text(TEST.format(server=SERVER))
-    named = tuple(NamedHost(name, config=str(hosts.config)) for name in ("h1", "h2"))
-    prepared = prepare(RunOptions(f"{tmp_path}/idle.py:Idle", faults=("partition",), hosts=named))
-    with cluster_for(prepared.resolved, prepared.spec, tmp_path / "nodes") as cluster:
-
-        def now(source, port):
-            cluster.turn(0.1)  # which renews the leases
-            return reaches(source, port)
-
-        assert [now("h3", 7001), now("h3", 7000), now("h2", 7001), now("h2", 7002)] == [
-            False,
-            True,
-            True,
-            True,
-        ]
-        wait_until(lambda: not now("h3", 7002))
-        Deployed(cluster).do(
-            SetLinks("cut", dict.fromkeys([("n1", "n2"), ("n2", "n1")], LinkPolicy(cut=True)))
-        )
-        assert [now("h2", 7001), now("h2", 7002), now("h2", 7000)] == [False, False, True]
+    wait_until(lambda: reaches(hosts, "h2", 7000))
+    with idle_servers(hosts, tmp_path) as (cluster, now):
+        assert [now("h3", port) for port in (7000, 7001, 7002)] == [True, False, False]
+        assert [now("h2", port) for port in (7001, 7002)] == [True, True]
+        hosts.serve("h1", [sys.executable, "-c", SERVER, "7003"])
+        wait_until(lambda: now("h3", 7003))
+        cut(cluster)
+        assert [now("h2", port) for port in (7000, 7001, 7002, 7003)] == [True, False, False, True]
+        hosts.serve("h1", [sys.executable, "-c", SERVER, "7004"])
+        wait_until(lambda: now("h2", 7004))
+        assert not now("h2", 7002)
+        with hosts.network.inside("h1"):
+            assert (b"table inet" in subprocess.check_output(["nft", "list", "tables"])) == (
+                firewall == "nft"
+            )
     with hosts.network.inside("h1"):
-        assert subprocess.run(["nft", "list", "tables"], capture_output=True, check=True).stdout == b""
+        assert b"splitbrain" not in subprocess.check_output(["nft", "list", "ruleset"])
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+@pytest.mark.parametrize(("login", "fault"), [("root", "kill"), ("admin", "power-cut")])
+def test_an_undeclared_port_is_never_open_to_strangers(hosts, tmp_path, wait_until, login, fault):
+    answers = []
+    is_over = threading.Event()
+
+    def keep_calling():
+        with hosts.network.inside("h3"):
+            while not is_over.wait(0.002):
+                with socket.socket() as caller:
+                    caller.settimeout(0.01)
+                    answers.append(caller.connect_ex((hosts.network.addresses["h1"], 7002)))
+
+    stranger = threading.Thread(target=keep_calling)
+    stranger.start()
+    try:
+        with idle_servers(hosts, tmp_path, (f"{login}@h1", f"{login}@h2"), (fault,)) as (_, now):
+            assert now("h2", 7002)
+            hosts.serve("h1", [sys.executable, "-c", SERVER, "7003"])
+            wait_until(lambda: now("h3", 7003))
+    finally:
+        is_over.set()
+        stranger.join()
+    assert errno.ECONNREFUSED in answers
+    assert 0 not in answers
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_service_class_is_refused_where_strangers_can_not_be_kept_out(equipped_machine, runs):
+    host = f"--host=guest@h1 config={equipped_machine.config}"
+    assert "add network=trusted to its line" in runs.refusal(SERVICE, "--faults=none", host)
 
 
 @pytest.mark.cluster
@@ -96,11 +158,29 @@ def test_a_server_is_refused_where_strangers_can_not_be_kept_out(equipped_machin
     assert "add network=trusted to its line" in runs.refusal(*words)
 
 
+def ports_after_a_look(monkeypatch, held, *sockets):
+    listening = [Socket("tcp", ip_address(0), port, "", 0, port, user) for port, user in sockets]
+    monkeypatch.setattr(ports, "all_sockets", lambda: listening)
+    monkeypatch.setattr(ports, "held_below", lambda _: held)
+    seen = ports.Ports([1], declared=[7001], before=[("tcp", 22)])
+    seen.look()
+    return [sorted(port for _, port in each) for each in (seen.ours, seen.others)]
+
+
+def test_a_new_port_is_not_taken_for_another_service_if_the_server_may_hold_it(monkeypatch):
+    sockets = [(22, 0), (7001, 5), (7002, 5), (8000, 0)]
+    assert ports_after_a_look(monkeypatch, Held({7001, 7002}, set()), *sockets) == [[7001, 7002], [22, 8000]]
+    assert ports_after_a_look(monkeypatch, Held(set(), {5}), *sockets) == [[7001], [22, 8000]]
+    assert ports_after_a_look(monkeypatch, Held(set(), set()), *sockets) == [[7001], [22]]
+
+
 def test_a_service_that_a_node_uses_is_cut_unless_another_program_uses_it_too(monkeypatch):
-    sockets = [Socket("tcp", None, 40_000, "10.0.0.2", 2379, 1)]
+    sockets = [Socket("tcp", None, 40_000, "10.0.0.2", 2379, 1, 0)]
     monkeypatch.setattr(bystanders, "all_sockets", lambda: sockets)
-    monkeypatch.setattr(bystanders, "own_inodes", lambda: {1})
-    others = bystanders.Bystanders("10.0.0.1", {"10.0.0.2": [("tcp", 2379), ("udp", 53)]}, {})
+    monkeypatch.setattr(bystanders, "held_below", lambda _: Held({1}, set()))
+    monkeypatch.setattr(ports, "all_sockets", list)
+    services = {"10.0.0.2": [("tcp", 2379), ("udp", 53)]}
+    others = bystanders.Bystanders("10.0.0.1", services, {}, ports.Ports([1], [], []))
     others.look()
     assert {rule.peer_port for rule in others.sparing()} == {53}
     assert [rule.peer_port for rule in others.requests_to("10.0.0.2")] == [2379]

@@ -1,0 +1,100 @@
+"""Watches the open ports of a remote host, and tells those of the run from those of other services.
+
+A socket is the run's if a process below one of its agents holds it. All others are somebody else's, with two
+exceptions, which count as neither. A process of the run may hide its sockets, so nothing is known of its
+user's. And if a stranger holds a node's declared port, the server runs outside of the agent's processes, as
+in Docker. Then only the ports that were open before the run are known to be somebody else's.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from .sockets import all_sockets, held_below
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable
+
+    from ..event_loop import Loop
+    from .sockets import Protocol, Socket
+
+    Port = tuple[Protocol, int]
+
+FIRST_LOOK_SECONDS = 0.1
+LOOK_SECONDS = 0.5
+SLOWING = 1.05
+"""Each pause between two looks is so much longer than the one before."""
+
+
+def open_ports() -> list[Port]:
+    """Return the protocol and the port of each socket that other hosts can talk to."""
+    return sorted(_ports_of(each for each in all_sockets() if each.serves_others))
+
+
+class Ports:
+    """The ports of this host. `agents` are the process IDs of the run's agents here.
+
+    `declared` has the ports at which its nodes take clients, and `before` those that were open at the start.
+    """
+
+    def __init__(self, agents: Collection[int], declared: Iterable[int], before: Iterable[Port]) -> None:
+        self.agents = agents
+        self._declared: set[Port] = {("tcp", port) for port in declared if port}
+        self._before = {(protocol, port) for protocol, port in before} - self._declared
+        self._lasting = set(self._declared)
+        """The ports that a node has chosen. They stay the run's while it is down."""
+        self._is_ours: dict[int, bool] = {}
+        """By the inode of each socket whose owner is known."""
+        self._has_escaped = False
+        self.ours = set(self._declared)
+        self.others = set(self._before)
+        self.listeners: list[Callable[[], None]] = []
+        """Each is called after every look."""
+
+    def watch(self, loop: Loop, pause: float = FIRST_LOOK_SECONDS) -> None:
+        """Keep looking: often while the nodes start, and then less so."""
+
+        def look_again() -> None:
+            self.look()
+            self.watch(loop, min(pause * SLOWING, LOOK_SECONDS))
+
+        loop.after(pause, look_again)
+
+    def look(self) -> None:
+        """Bring `ours` and `others` up to date."""
+        serving = [each for each in all_sockets() if each.serves_others]
+        self._is_ours = {each.inode: self._is_ours[each.inode] for each in serving if self._is_known(each)}
+        self._find_owners([each for each in serving if not self._is_known(each)])
+        ours = _ports_of(each for each in serving if self._is_ours.get(each.inode))
+        others = _ports_of(each for each in serving if self._is_ours.get(each.inode) is False)
+        # The kernel gives a port of its own choice to others once the node has closed it.
+        first_passing = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_bytes().split()[0])
+        self._lasting |= {port for port in ours if port[1] < first_passing}
+        self._has_escaped |= not others.isdisjoint(self._declared)
+        # Such a port of UDP waits for an answer, as from a name server.
+        self.ours = self._lasting | {port for port in ours if port[0] == "tcp"}
+        earlier = _ports_of(serving) & self._before
+        self.others = (earlier if self._has_escaped else earlier | others) - self._lasting - ours
+        for listener in self.listeners:
+            listener()
+
+    def _is_known(self, socket: Socket) -> bool:
+        return socket.inode in self._is_ours
+
+    def _find_owners(self, sockets: list[Socket]) -> None:
+        # A server that forks while its processes are listed may be missed once.
+        for _ in range(2):
+            if not sockets:
+                return
+            held = held_below(self.agents)
+            self._is_ours |= {each.inode: True for each in sockets if each.inode in held.inodes}
+            sockets = [
+                each for each in sockets if not self._is_known(each) and each.user not in held.hiding_users
+            ]
+        # A socket of ours that was closed meanwhile is held by nobody.
+        self._is_ours |= {each.inode: False for each in set(sockets).intersection(all_sockets())}
+
+
+def _ports_of(sockets: Iterable[Socket]) -> set[Port]:
+    return {(each.protocol, each.port) for each in sockets}
