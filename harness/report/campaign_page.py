@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import quote
 
-from ..findings.catalog import OPEN_STATES
+from ..findings.states import OPEN_STATES
 from .campaign import (
     about_undone,
     covered,

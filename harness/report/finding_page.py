@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from ..errors import UsageError
-from ..findings.catalog import CLOSED, OPEN_STATES, Sighting
+from ..findings.states import CLOSED, OPEN_STATES, Sighting
 from ..store.directory import RunDirectory
 from .code_changes import changes_before, read_changes
 from .documents import typed

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ..errors import UsageError
-from ..findings.catalog import CLOSED, OPEN_STATES, STATES, Finding, Sighting
 from ..findings.configuration import in_words
 from ..findings.nights import Night, last_gone
 from ..findings.replay_runs import run_of_replay
+from ..findings.states import CLOSED, OPEN_STATES, STATES, Sighting
 from ..findings.titles import capitalized
 from ..plugins.allowed_code import CODE, allowing
 from ..store.directory import RunDirectory
@@ -30,6 +30,8 @@ from .verdict import command_line, joined
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ..findings.catalog import Finding
+
 
 HEADING = "Failed runs that look alike are one finding. Under its title are its ID and its state."
 MAX_DAMAGED_LISTED = 5
@@ -43,11 +45,11 @@ def heading_of(finding: Finding) -> str:
     return printable(capitalized(finding.title))
 
 
-def state_of(finding: Finding) -> str:
-    """Describe the state of a finding, such as until when it is known."""
+def state_of(finding: Finding, *, with_why: bool = True) -> str:
+    """Describe the state of a finding, such as until when it is known, and the user's reason for that."""
     remark = finding.remark
     night = finding.nights[-1] if finding.nights else None
-    why = f" ({remark.why})" if remark.why else ""
+    why = f" ({remark.why})" if remark.why and with_why else ""
     gone = last_gone(finding.nights)
     gone_at = sighting(Sighting(gone.started, gone.revision)) if gone else ""
     fixed_on = f" on {remark.fixed_at:%Y-%m-%d}" if remark.fixed_at else ""

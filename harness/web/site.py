@@ -23,10 +23,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from ..errors import UsageError
-from ..findings.catalog import OPEN_STATES, Finding, findings
+from ..findings.catalog import Finding, findings
 from ..findings.index import VERDICTS, Index, Query
 from ..findings.index_rows import PLANNED
 from ..findings.lookup import find, runs_of
+from ..findings.states import OPEN_STATES
 from ..plugins import registry
 from ..report.finding_page import finding_page_parts, folder_in_store
 from ..report.findings import allowing_code_of, allowing_its_code, heading_of, rate_of, settings_of, state_of
@@ -365,7 +366,8 @@ def finding_row(finding: Finding) -> dict[str, Any]:
         "id": finding.id,
         "heading": heading_of(finding),
         "link": f"/finding/{quote(finding.id)}",
-        "state": state_of(finding),
+        "state": state_of(finding, with_why=False),
+        "why": finding.remark.why if finding.state in ("known", "overdue", "fixed") else "",
         "wanting": finding.state in OPEN_STATES,
         "rate": rate_of(finding),
         "sentence": finding.sentence,
