@@ -46,7 +46,7 @@ jobs:
           splitbrain serve --store splitbrain-runs --html splitbrain-pages --allow . || test $? = 2
       - name: Mask secrets
         if: ${{ always() }}
-        run: test ! -d splitbrain-runs || splitbrain runs mask --store splitbrain-runs
+        run: test ! -d splitbrain-runs || (mv splitbrain-runs unmasked-$$ && splitbrain runs mask --store unmasked-$$ && mv unmasked-$$ splitbrain-runs)
       - name: Save the findings of the nights
         if: ${{ always() }}
         uses: actions/cache/save@v6

@@ -18,7 +18,9 @@ import zipfile
 from asyncio import CancelledError
 from collections import Counter, deque
 from contextlib import suppress
+from dataclasses import replace
 from itertools import islice
+from math import inf
 from pathlib import Path
 from queue import SimpleQueue
 from threading import Thread
@@ -32,6 +34,7 @@ from ..errors import UsageError
 from ..report.text import plural
 from ..search.real.records import moved
 from ..support.installing import install_command
+from ..support.kept_secrets import to_lend
 from .code import from_worker, identity_of
 from .fresh_process import OTHER_CODE, Done
 from .worker import carry_out, finished_runs, run_slice, stop_slice
@@ -93,11 +96,14 @@ class DaskCluster:
             raise UsageError(f"`--cluster` needs Dask: {install_command('distributed')}") from error
         for name in DASK_LOGS:
             logging.getLogger(name).setLevel(logging.CRITICAL + 1)
-        self._runs = runs
+        words = (word for test in runs.tests for word in (*test.settings, *test.workload_options))
+        self._runs = replace(runs, secrets=to_lend(words))
         self._address = address
         # Each machine may compile its own programs.
         self._code = msgspec.structs.replace(identity_of(runs.tests, with_splitbrain=True), executed=())
         self._wait = wait
+        self.deadline = inf
+        """The monotonic time at which the campaign ends, and so does any wait."""
         self._tell = tell
         self._client: Client | None = None
         self._slices: list[_SliceTask] = []
@@ -244,10 +250,11 @@ class DaskCluster:
         lost = f"The Dask scheduler at {self._address} " + (
             "is lost" if workers is None else "has no workers left"
         )
-        self._tell(f"{lost}; waiting up to {self._wait:g} s.")
-        workers = self._await_workers(self._wait)
+        wait = max(0.0, min(self._wait, round(self.deadline - monotonic(), 0)))
+        self._tell(f"{lost}; waiting up to {wait:g} s.")
+        workers = self._await_workers(wait)
         if not workers:
-            raise ClusterLostError(f"{lost}, and no worker was back within {self._wait:g} s")
+            raise ClusterLostError(f"{lost}, and no worker was back within {wait:g} s")
         self._tell(f"Continuing with {plural(len(workers), 'worker')}.")
         return workers
 

@@ -13,6 +13,9 @@ It is started with `subprocess`: Dask's workers are daemons, which `multiprocess
 
 `runs` describes all runs that the campaign could have. `work` is the number of one simulated run, or a
 `Slice`: a limited part of one test's search on real processes.
+
+A worker needs the secrets of a campaign's settings, and may have its own. It writes none into its state
+folder, and masks all in what it answers, since the campaign's machine can't mask those that it doesn't know.
 """
 
 from __future__ import annotations
@@ -33,9 +36,13 @@ from socket import gethostname
 from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
 
+from msgspec import structs
+
 from ..errors import HarnessError, UsageError
 from ..plugins.loaded_code import keep_one_version
 from ..spec.code_identity import CodeIdentity, difference
+from ..spec.sharing import mask_records
+from ..support.kept_secrets import borrow, known_secrets
 from ..support.python import python_command
 from ..support.subcommand import SHUTDOWN_SECONDS
 from ..support.workers import TASK_TIMEOUT_SECONDS
@@ -50,6 +57,8 @@ if TYPE_CHECKING:
 
 POLL_SECONDS = 0.2
 STOP = "stop"
+QUOTING = ("reason", "doubt", "divergence", "alarm", "cleared_outage")
+"""The fields of a run's result that may quote what its nodes or its adapter have said."""
 OTHER_CODE = "The worker {worker} has another version of {part}; give all machines the same."
 
 
@@ -148,8 +157,9 @@ def serve(descriptor: int) -> None:
             if (request := pipe.recv()) == STOP:
                 continue  # its slice has ended meanwhile
             runs, work = request
+            borrow(runs.secrets)
             if not is_checked and (refusal := _refusal(runs, code)):
-                pipe.send(refusal)
+                pipe.send(_masked(refusal))
                 return
             if not is_checked:
                 gc.freeze()  # or each collection would go through all modules
@@ -174,7 +184,7 @@ def _carry_out(runs: Runs, work: int | Slice, searches: Searches, pipe: Connecti
             # During a slice the worker sends nothing but STOP, so anything in the pipe means that.
             searches.run_slice(runs, work, report=partial(_send, pipe), is_stopped=pipe.poll)
         except UsageError as error:
-            return str(error)
+            return _masked(str(error))
         return None
     try:
         run = runs.carry_out(work)
@@ -184,9 +194,15 @@ def _carry_out(runs: Runs, work: int | Slice, searches: Searches, pipe: Connecti
     return None
 
 
+def _masked(text: str) -> str:
+    return known_secrets().mask(text) if text else text
+
+
 def _send(pipe: Connection, run: RunResult) -> None:
     buffer = io.BytesIO()
+    run = structs.replace(run, **{name: _masked(getattr(run, name)) for name in QUOTING})
     if run.where is not None:
+        mask_records(Path(run.where))
         with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as packed:
             for path in Path(run.where).rglob("*"):
                 packed.write(path, path.relative_to(Path(run.where).parents[1]))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import tempfile
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from .plan import Test
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)  # Dask logs the arguments of a task that fails
 class Runs:
     """Describes all possible runs of a campaign, as plain data that can be sent to a worker.
 
@@ -44,6 +44,8 @@ class Runs:
     marks: Marks = NO_MARKS
     code: CodeIdentity | None = None
     """The code that the campaign tests, if that is known."""
+    secrets: Mapping[str, str] = field(default_factory=dict)
+    """Those of the tests' settings, which a worker borrows (`support/kept_secrets.py`)."""
 
     def prepare(self) -> Callable[[int], RunResult]:
         """Return a function that carries out the run with a given number. A new process calls this first.

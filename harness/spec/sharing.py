@@ -105,6 +105,17 @@ def mask_folder(top: Path, secrets: Secrets, edit: Callable[[Path], None] = lamb
     return whole
 
 
+def mask_records(run: Path) -> None:
+    """Mask a run in place, except for its copy of the code. That is for a machine which has the same code.
+
+    Raises:
+        UsageError: a file can't be changed.
+    """
+    files = [file for file in regular_files(run) if not file.is_relative_to(run / CODE)]
+    with writing(run):
+        _mask_files(run, files, secrets_of(run), lambda _file: None, is_run=(run / RUN).is_file())
+
+
 def _mask_files(
     folder: Path, files: list[Path], secrets: Secrets, edit: Callable[[Path], None], *, is_run: bool
 ) -> Withheld:

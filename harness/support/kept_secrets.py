@@ -3,10 +3,13 @@
 A placeholder such as `[secret password 5f0c1e2a9b7d]` names a file there, and so a replay on this machine has
 the secret. Elsewhere it is taken from the variable with `PREFIX` before its name, or asked for. No other
 variable is ever read for it: a stranger's run must not choose which of our secrets its servers get.
+
+A Dask worker keeps nothing. A campaign lends it its secrets, with their placeholders, while it runs.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from contextlib import suppress
@@ -23,6 +26,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
 PREFIX = "SPLITBRAIN_SECRET_"
+LENT = "SPLITBRAIN_LENT"
+"""The variable in which a worker's processes have a campaign's secrets, as JSON."""
 FOLDER = "folder"
 """The name under which a bug report keeps a path of the user's. Anywhere else that path is no secret."""
 _NO_TEXT = re.compile(r"|true|false|null|yes|no|on|off|none|-?[\d.]+|[\[{].*[\]}]", re.DOTALL)
@@ -53,14 +58,22 @@ def keep(name: str, secret: str) -> str:
     """Keep a secret, and return its placeholder. Equal secrets get the same, so that runs can be compared."""
     name = re.sub(r"[^\w.-]", "-", name)
     file = next((file for file, value in _kept().items() if value == secret), f"{name} {os.urandom(6).hex()}")
-    try:
-        if not (_folder() / file).exists():
-            _folder().mkdir(0o700, parents=True, exist_ok=True)
-            replace_file(_folder() / file, os.fsencode(secret), is_private=True)
-    except (OSError, RuntimeError, UsageError):  # without a home, it lasts as long as this command
-        os.environ[variable_for(name)] = secret
-        return f"[secret {name}]"
-    return f"[secret {file}]"
+    if file in _kept() or (LENT not in os.environ and _write(file, secret)):
+        return f"[secret {file}]"
+    os.environ[variable_for(name)] = secret  # so it lasts as long as this command
+    return f"[secret {name}]"
+
+
+def to_lend(words: Iterable[str]) -> dict[str, str]:
+    """Return the secrets of some settings, for `borrow` on another machine."""
+    placeholders = PLACEHOLDER.findall(" ".join(concealed_words(words)))
+    kept = _kept()
+    return {file: kept[file] for file in map(" ".join, placeholders) if file in kept}
+
+
+def borrow(secrets: Mapping[str, str]) -> None:
+    """Use another machine's secrets in place of the state folder, in this process and those below it."""
+    os.environ[LENT] = json.dumps(secrets)
 
 
 def variable_for(name: str) -> str:
@@ -151,8 +164,19 @@ def _folder() -> Path:
     return state_folder() / "secrets"
 
 
+def _write(file: str, secret: str) -> bool:
+    """Write a secret into the state folder. Return False if this user has no home that can be written."""
+    with suppress(OSError, RuntimeError, UsageError):
+        _folder().mkdir(0o700, parents=True, exist_ok=True)
+        replace_file(_folder() / file, os.fsencode(secret), is_private=True)
+        return True
+    return False
+
+
 def _kept() -> dict[str, str]:
     """Return the kept secrets by the names of their files, which are those of their placeholders."""
+    if LENT in os.environ:
+        return dict(json.loads(os.environ[LENT]))
     with suppress(OSError, RuntimeError):
         files = sorted(_folder().glob("* *"))
         return {file.name: os.fsdecode(file.read_bytes()) for file in files}

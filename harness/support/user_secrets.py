@@ -53,9 +53,14 @@ _URL_PASSWORD = re.compile(rb"""://[^/@\s:"']*:([^/@\s"'<>]+)@""")
 _PRIVATE_KEY = re.compile(rb"-----BEGIN [A-Z ]*PRIVATE KEY-----([\w\s+/=\\:,-]{40,}?)-----END ")
 _ASSIGNMENT = re.compile(
     r"""(?:(?<![\w.-])([\w.-]+)["']?[ \t]*[=:]|(?<![\w-])--([\w-]+)(?:[ \t]|",))[ \t]*"""
-    r"""(?:"([^"\n]*)"|'([^'\n]*)'|([^\s"']+))"""
+    r"""(?:"([^"\n]*)"|'([^'\n]*)'|(\[[ \t]*["'][^\]\n]{0,1000}\])"""
+    r"""|((?:(?![{,][\w.-]{1,100}[ \t]*=[ \t]*["'\[])[^\s"'])+))"""
 )
-"""As in `NAME=value`, `name = "value"`, `"name": "value"` and `--name value`."""
+"""As in `NAME=value`, `name = "value"`, `"name": "value"`, `name = ["a", "b"]` and `--name value`.
+
+A bare value ends before the next key of a table, as in `settings = {password = "x"}`.
+"""
+_QUOTED = re.compile(r""""([^"]*)"|'([^']*)'""")
 _PART_OF_A_WORD = re.compile(rb"[\w/-]")
 
 
@@ -204,10 +209,11 @@ def _is_place(value: str) -> bool:
 
 
 def _assignments(text: str) -> Iterator[tuple[str, str]]:
-    for name, option, *values in _ASSIGNMENT.findall(text):
-        value = "".join(values)
-        yield name or option, value
-        yield from _assignments(value) if "://" not in value and len(value) < 1000 else ()
+    for name, option, double, single, several, bare in _ASSIGNMENT.findall(text):
+        whole = double + single + several + bare
+        for value in map("".join, _QUOTED.findall(several)) if several else [whole]:
+            yield name or option, value
+        yield from _assignments(whole) if "://" not in whole and len(whole) < 1000 else ()
 
 
 def _starts(secret: bytes, data: bytes | mmap, *, is_strict: bool) -> Iterator[int]:

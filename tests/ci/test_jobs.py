@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from splitbrain.ci.jobs import RESTORE
+from splitbrain.ci.jobs import MASK, RESTORE, STORE
 from splitbrain.main import main
 from tests.end_to_end.service import rule_that_applies
 
@@ -430,6 +430,15 @@ def test_a_job_masks_its_store_and_has_no_secret_setting_in_its_file(written, se
     assert "hunter-2" not in job
     assert "as the secret SPLITBRAIN_SECRET_PASSWORD" in warnings
     assert job.index("runs mask") < job.index("cache/save" if service == "github" else "artifacts:")
+
+
+@pytest.mark.parametrize("code", [0, 1])
+def test_a_store_is_left_to_be_uploaded_only_if_it_was_masked(code):
+    Path(STORE).mkdir()
+    Path(STORE, "run").touch()
+    subprocess.run(["sh", "-c", f"splitbrain() {{ return {code}; }}; {MASK}"], check=False)
+    (kept,) = Path().glob("*/run")
+    assert (kept.parent.name == STORE) == (code == 0)
 
 
 def test_a_job_installs_a_library_that_has_the_name_of_the_adapters_file(capsys):

@@ -8,13 +8,19 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import zipfile
 import zlib
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
+from splitbrain.main import main
+from tests.backends.hosts.conftest import servers_in
+from tests.backends.hosts.machines import EquippedMachines
 from tests.fixtures.command import EXAMPLES, call
+from tests.servers.own_servers import dead_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -86,8 +92,8 @@ def splitbrain(*words, cwd=None):
 
 
 @pytest.fixture
-def failed(tmp_path, monkeypatch):
-    """Make the project, and return its failed run. The variables are gone by then, as in another shell."""
+def project(tmp_path, monkeypatch, require):
+    require("git")
     (project := tmp_path / "shop").mkdir()
     monkeypatch.chdir(project)
     subprocess.run(["git", "init", "-q"], check=True)
@@ -102,6 +108,19 @@ def failed(tmp_path, monkeypatch):
         Path(name).write_text(content)
     Path("license.txt").chmod(0o600)
     Path(".gitignore").write_text("generated.conf\nlocal_settings.py\n")
+    return project
+
+
+@pytest.fixture
+def equipped_machine(tmp_path_factory, require):
+    require("sshd", "ip", "sudo", "nft")
+    with servers_in(tmp_path_factory.mktemp("equipped"), 1, EquippedMachines) as made:
+        yield made
+
+
+@pytest.fixture
+def failed(project, monkeypatch):
+    """Return a failed run of the project. The variables are gone by then, as in another shell."""
     with monkeypatch.context() as shell:
         for name, value in VARIABLES.items():
             shell.setenv(name, value)
@@ -128,6 +147,71 @@ def test_no_secret_is_in_an_issue_the_pages_or_a_masked_store(failed, tmp_path):
     assert holders("store")
     assert "data/remembered" in " ".join(splitbrain("runs", "mask").out.split())
     assert holders("store") == []
+
+
+def test_a_dask_worker_logs_stores_and_returns_no_secret(project, tmp_path, wait_until):
+    setting = 'settings = {password = "planted-secret-setting-1"}'
+    test = f'system = "./secure.py:Secure"\non = "local"\nfaults = "none"\ntime-limit = 2\n{setting}'
+    Path("night.toml").write_text(f"runs = 1\nseed = 1\nshrink = 0\ncanary = []\n[[tests]]\n{test}\n")
+    (home := tmp_path / "worker").mkdir()
+    (home / "tmp").mkdir()
+    own = {"XDG_STATE_HOME": str(home / "state"), "TMPDIR": str(home / "tmp")}
+    with dead_port() as port:
+        address = f"tcp://127.0.0.1:{port}"
+    scheduler = ("scheduler", "--host", address, "--no-dashboard", "--dashboard-address", "127.0.0.1:0")
+    worker = ("worker", address, "--host", "127.0.0.1", "--no-dashboard", "--no-nanny", "--nthreads", "1")
+    with ExitStack() as running:
+        for words in (scheduler, worker):
+            log = running.enter_context((home / f"{words[0]}.log").open("wb"))
+            command = [sys.executable, "-m", "dask", *words]
+            process = subprocess.Popen(command, env=os.environ | VARIABLES | own, stdout=log, stderr=log)
+            running.enter_context(process)
+            running.callback(process.terminate)
+        night = splitbrain("campaign", "night.toml", "--cluster", address, "--allow", ".")
+        assert night.code == 1, night
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr("splitbrain.spec.code_identity._own_source", lambda: "another")
+            assert main(["campaign", "night.toml", "--cluster", address, f"--store={tmp_path}/new"]) == 64
+        wait_until(lambda: b"Compute Failed" in (home / "worker.log").read_bytes())
+    assert holders(home) == []
+    assert MARK.decode() not in night.out + night.err
+    assert {Path(file).name for file in holders("store")} == {"secure.py", "local_settings.py"}
+    assert splitbrain("replay", "store/secure/latest", "--once").code == 1
+    assert splitbrain("runs", "mask").code == 0
+    assert holders("store") == []
+
+
+def test_a_host_gets_a_private_file_only_if_it_is_shipped(project, equipped_machine, monkeypatch):
+    for name, value in VARIABLES.items():
+        monkeypatch.setenv(name, value)
+    words = ("--setting", "password=planted-secret-setting-1", "--faults", "none", "--time-limit", "2")
+    words = ("run", "./secure.py:Secure", *words, "--rate", "50", *equipped_machine.options("root"))
+    refused = splitbrain(*words)
+    assert refused.code == 64
+    assert "ship" in refused.err
+    Path("secure.py").write_text(
+        ADAPTER.replace(", *files]", ', "/dev/null", "/dev/null", "/dev/null", "-"]')
+    )
+    assert splitbrain(*words).code == 1
+    assert holders(equipped_machine.folder / "h1/var/tmp") == []
+
+
+def test_a_container_gets_no_private_file(project, tmp_path, require):
+    require("buildah")
+    Path("secure.py").write_text(re.sub(r"AUDIT = .*", "", ADAPTER))
+    Path("splitbrain-1-py3-none-any.whl").touch()
+    setting = ("--setting", "password=planted-secret-setting-1")
+    job = ("ci", "container", "--install", "./splitbrain-1-py3-none-any.whl", "--output", "Containerfile")
+    written = splitbrain(*job, "./secure.py:Secure", "--", *setting)
+    assert written.code == 0, written
+    shutil.copy("Containerfile", tmp_path / "generated")
+    Path("Containerfile").write_text("FROM scratch\nCOPY . /\n")
+    storage = ("--root", tmp_path / "images", "--runroot", tmp_path / "running", "--storage-driver", "vfs")
+    build = ("build", "--isolation", "chroot", "--output", tmp_path / "image", "-f", "Containerfile", ".")
+    subprocess.run(["buildah", *storage, *build], check=True, capture_output=True)
+    shutil.copy(tmp_path / "generated", tmp_path / "image")
+    assert (tmp_path / "image/secure.py").exists()
+    assert holders(tmp_path / "image") == []
 
 
 def test_a_replay_has_its_secrets_here_and_asks_for_them_elsewhere(failed, tmp_path, monkeypatch):

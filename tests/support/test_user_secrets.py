@@ -142,3 +142,19 @@ def test_the_secrets_of_a_compose_service_are_known(tmp_path):
         secrets, {"web": {"environment": {"A_KEY": "abc-123"}, "container": {"mounts": mounts}}}
     )
     assert secrets.mask("s3cret! hunter-2 abc-123") == "[secret db.txt] [secret mail] [secret A_KEY]"
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        'settings = {password = "hunter-2"}',
+        "settings={nodes=3,password='hunter-2'}",
+        'tests = [{settings = {password = ["another-1", "hunter-2"]}}]',
+        'settings.password = "hunter-2"',
+        'words = ["--password", "hunter-2"]',
+    ],
+)
+def test_a_secret_is_found_however_a_campaign_file_assigns_it(line):
+    secrets = Secrets()
+    secrets.add_assigned(line)
+    assert "hunter-2" in secrets.placeholders
