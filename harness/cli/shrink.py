@@ -13,7 +13,7 @@ from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..errors import INVALID, UsageError
 from ..plugins.allowed_code import allowing
 from ..replay.file import read_replay
-from ..report.simulated_failure import refuse_foreign_files, write_failure
+from ..report.simulated_failure import keep_other_bugs, refuse_foreign_files, write_failure
 from ..report.text import plural
 from ..runner.signals import interrupts
 from ..shrink.shrinker import DEFAULT_TIME, Shrunk, Size, processors
@@ -86,7 +86,7 @@ def shrink(run: Path, *, json_output: bool, **options: Any) -> int:
             interrupted=interrupted,
             progress=shown,
         )
-    return hand_over(shrunk, output or run / f"shrunk-{shrunk.kind}.json", json_output=json_output)
+    return hand_over(shrunk, run, output or run / f"shrunk-{shrunk.kind}.json", json_output=json_output)
 
 
 def case_to_shrink(run: Path) -> RunSpec:
@@ -128,9 +128,16 @@ def how_to_shrink(directory: RunDirectory) -> str:
     )
 
 
-def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
-    """Write the shrunk case with its story and diagram, print the story, and return the exit code."""
+def hand_over(shrunk: Shrunk, original: Path, output: Path, *, json_output: bool) -> int:
+    """Write the shrunk case with its story and diagram, print the story, and return the exit code.
+
+    Runs with other bugs go beside the `original` if that lies in a store, where they become findings.
+    """
     replayed, story = write_failure(shrunk.case, output)
+    is_in_store = original.is_dir() and original.resolve().parent.name == resolve(shrunk.case).system.name
+    others = keep_other_bugs(shrunk.others, original.parent if is_in_store else output.parent)
+    for other in others.values():
+        click.echo(f"A smaller case showed another violation, and is kept in {other}.", err=True)
     written = [output, output.with_suffix(".txt"), output.with_suffix(".svg")]
     run = output.with_suffix(RUN_SUFFIX)
     command = shlex.join(["splitbrain", "replay", str(output)])
@@ -148,6 +155,7 @@ def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
             "files": [str(path) for path in written],
             "run": str(run),
             "replay": command,
+            "other_bugs": [str(other) for other in others.values()],
         }
         emit(json.dumps(document))
     else:

@@ -26,7 +26,7 @@ from .spacetime.diagram import render_lamport
 from .stored_story import STORY, write_story
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
     from ..spec.run_spec import RunSpec
 
@@ -73,6 +73,23 @@ def refuse_foreign_files(path: Path) -> None:
     refuse_foreign(path, REPLAY_FILE)
     refuse_foreign(path.with_suffix(".svg"), DIAGRAM)
     refuse_foreign(path.with_suffix(".txt"), STORY_TEXT)
+
+
+def keep_other_bugs(cases: Mapping[str, RunSpec], folder: Path) -> dict[str, Path]:
+    """Keep the cases of a shrink that show other symptoms as runs in a folder, and return them by symptom.
+
+    A run that an earlier shrink has left for a symptom stays.
+
+    Raises:
+        UsageError: they can't be written.
+    """
+    runs = {symptom: folder / f"shrinking-found-{symptom}" for symptom in cases}
+    for symptom, run in runs.items():
+        if not run.exists():
+            with writing(run), tempfile.TemporaryDirectory(prefix=".shrunk-", dir=folder) as store:
+                place_run(keep_case(cases[symptom], Path(store), datetime.now(UTC))[1], run)
+            write_replay(run / REPLAY, record(cases[symptom]))  # its references are relative to where it lies
+    return runs
 
 
 def write_failure(case: RunSpec, path: Path) -> tuple[Replay, str]:

@@ -12,6 +12,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple, Self
 
 from ..errors import HarnessError, UsageError
+from ..findings.fingerprint import fingerprint
 from ..replay.replay import check_case
 from ..simulation.check_case import assess
 from ..simulation.simulate import simulate
@@ -22,6 +23,7 @@ from .fairness import had_time_to_converge, has_enough_members, keeps_names
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
+    from ..simulation.check_case import Assessment
     from ..spec.run_spec import RunSpec
 
 
@@ -29,19 +31,33 @@ class BudgetSpentError(Exception):
     """The runs or the time are used up."""
 
 
-def fails(case: RunSpec, resolved: Resolved, kind: str, finding: str = "") -> bool:
-    """Return whether a case shows that kind of violation (and finding). False if it can't be run."""
+class Answer(NamedTuple):
+    """Whether a candidate `fails` as wanted, and the IDs of the `symptoms` of all its violations."""
+
+    fails: bool = False
+    symptoms: tuple[str, ...] = ()
+
+
+def symptoms_in(assessment: Assessment, resolved: Resolved) -> tuple[str, ...]:
+    """Return the ID that each violation of a run would have as a finding of its own."""
+    violations = (violation.to_json() for violation in assessment.violations)
+    return tuple(fingerprint(resolved.system.name, [violation]).id for violation in violations)
+
+
+def try_case(case: RunSpec, resolved: Resolved, kind: str, finding: str = "") -> Answer:
+    """Run a case, to see whether it shows that kind of violation (and finding). An unfair one shows none."""
     try:
         check_case(case, resolved)
         if not (keeps_names(case, resolved) and has_enough_members(case, resolved)):
-            return False
+            return Answer()
         outcome = simulate(case, resolved)
         if not had_time_to_converge(case, resolved, outcome):
-            return False
+            return Answer()
         assessment = assess(resolved, outcome)
-        return kind in assessment.kinds and finding in ("", assessment.finding(resolved.system.name))
     except (UsageError, HarnessError):
-        return False
+        return Answer()
+    fails = kind in assessment.kinds and finding in ("", assessment.finding(resolved.system.name))
+    return Answer(fails, symptoms_in(assessment, resolved))
 
 
 class Trier:
@@ -70,11 +86,13 @@ class Trier:
         workers: int = 0,
     ) -> None:
         self.runs = 0
+        self.by_symptom: dict[str, RunSpec] = {}
+        """The first candidate that showed each symptom."""
         self._resolved = resolved
         self._wanted = kind, finding
         self._limit = limit
         self._spent = spent
-        self._known: dict[str, bool] = {}
+        self._known: dict[str, Answer] = {}
         self._counted: set[str] = set()
         self._workers = workers
         self._pool = Pool(_CandidateRuns(origin, kind, finding), workers, longest=None)
@@ -100,7 +118,10 @@ class Trier:
                     raise BudgetSpentError
                 self.runs += 1
                 self._counted.add(key)
-            if self._answer(case, key):
+            answer = self._answer(case, key)
+            for symptom in answer.symptoms:
+                self.by_symptom.setdefault(symptom, case)
+            if answer.fails:
                 return number, case
         return None
 
@@ -122,9 +143,9 @@ class Trier:
         if key not in self._known and key not in self._working and self._pool.offer(case):
             self._working.add(key)
 
-    def _answer(self, case: RunSpec, key: str) -> bool:
+    def _answer(self, case: RunSpec, key: str) -> Answer:
         if not self._workers and key not in self._known:
-            self._known[key] = fails(case, self._resolved, *self._wanted)
+            self._known[key] = try_case(case, self._resolved, *self._wanted)
         while key not in self._known:
             self._offer(case, key)
             self._collect(wait=True)
@@ -133,10 +154,10 @@ class Trier:
     def _collect(self, *, wait: bool) -> None:
         """Collect the available results. With `wait`, block until there is one."""
         try:
-            for case, failed in self._pool.collect(None if wait else 0):
+            for case, answer in self._pool.collect(None if wait else 0):
                 key = repr(case)
                 self._working.remove(key)
-                self._known[key] = failed
+                self._known[key] = answer
         except WorkerDiedError as error:
             raise HarnessError(
                 "A process that tried smaller cases died; was it killed, or out of memory?"
@@ -150,5 +171,5 @@ class _CandidateRuns(NamedTuple):
     kind: str
     finding: str
 
-    def prepare(self) -> Callable[[RunSpec], bool]:
-        return partial(fails, resolved=resolve(self.origin), kind=self.kind, finding=self.finding)
+    def prepare(self) -> Callable[[RunSpec], Answer]:
+        return partial(try_case, resolved=resolve(self.origin), kind=self.kind, finding=self.finding)
