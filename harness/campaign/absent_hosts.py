@@ -10,6 +10,7 @@ import json
 from collections import Counter
 from contextlib import suppress
 from datetime import UTC, datetime
+from math import inf
 from time import monotonic, sleep
 from typing import TYPE_CHECKING
 
@@ -78,6 +79,8 @@ class Absences:
     def __init__(self, campaign: Path, seconds: float, tell: Callable[[str], object]) -> None:
         self._file = campaign / FILE
         self._seconds = seconds
+        self.deadline = inf
+        """The monotonic time at which the campaign ends, and so does any wait."""
         self._tell = tell
         self._absences = read_absences(campaign)
         self._waiting_since: dict[str, float] = {}
@@ -111,7 +114,9 @@ class Absences:
         waited = monotonic() - self._waiting_since[host]
         if waited >= self._seconds:
             raise HostLostError(f"{self._open()[host]}, and was not back within {self._seconds:g} s")
-        sleep(min(max(FIRST_PAUSE_SECONDS, waited / 2), LONGEST_PAUSE_SECONDS, self._seconds - waited))
+        if (left := min(self._seconds - waited, self.deadline - monotonic())) <= 0:
+            raise HostLostError(f"{self._open()[host]}, and was not back when the campaign's time was over")
+        sleep(min(max(FIRST_PAUSE_SECONDS, waited / 2), LONGEST_PAUSE_SECONDS, left))
 
     def saw(self, hosts: Collection[str], away: Mapping[str, str]) -> None:
         """Record which of the `hosts` could not be used: `away` maps each of those to the reason."""

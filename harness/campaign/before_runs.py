@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from ..findings.known import Marks
+    from ..report.documents.campaign import Undone
     from ..store.run_journals import RunResult
     from .absent_hosts import Absences
     from .execute import Campaign
@@ -87,8 +88,30 @@ def repeat_marked_seeds(
 
     A suspicion is added to the test in `totals`. The seeds of a mark that has none are marked now.
     """
+    due = _due_seeds(campaign, marks, totals)
+    left = left_undone(campaign, "seeds")
+    # Each may take all the time that is left, since only a whole comparison counts.
+    for seeds, tests in sorted(due, key=lambda each: each[0].finding not in left):
+        tell(f"Checking that {seeds.finding} hides no other bug")
+        unchecked = f"It could not be checked that the known finding {seeds.finding} hides no other bug."
+        try:
+            doubt = _compare_and_mark(campaign, seeds, deadline)
+        except TimeoutError:
+            doubt = f"{unchecked} The campaign had no time for that."
+            for counts in tests:
+                counts.unchecked_marks.append(seeds.finding)
+        except (UsageError, UndecidedError, HarnessError) as error:
+            doubt = f"{unchecked} {error}"
+        for counts in tests:
+            counts.suspected += filter(None, [doubt])
+
+
+def _due_seeds(
+    campaign: Campaign, marks: Marks, totals: Totals
+) -> list[tuple[MarkedSeeds, list[TestCounts]]]:
+    """Return the seeds of each known finding and configuration, with the tests that the mark covers."""
     if not any(map(marks.is_known, marks.remarks)):
-        return
+        return []
     due: dict[tuple[object, ...], tuple[MarkedSeeds, list[TestCounts]]] = {}
     for finding in findings_of_store(campaign.store, without=campaign.folder.name):
         if not (finding.is_simulated and marks.is_known(finding.id)):
@@ -100,33 +123,31 @@ def repeat_marked_seeds(
                 seeds = MarkedSeeds.of(finding.id, marks, test.system, test.workload, settings)
                 if (marks.scope_of(finding.id) or Scope()).covers(seeds.settings):
                     due.setdefault((finding.id, test.system, seeds.settings), (seeds, []))[1].append(counts)
-    for number, (seeds, tests) in enumerate(due.values()):
-        until = monotonic() + (deadline - monotonic()) / (len(due) - number)
-        tell(f"Checking that {seeds.finding} hides no other bug")
-        try:
-            doubt = _compare_or_mark(campaign, seeds, until)
-        except (UsageError, UndecidedError, HarnessError) as error:
-            doubt = (
-                f"It could not be checked that the known finding {seeds.finding} hides no other bug. {error}"
-            )
-        for counts in tests:
-            counts.suspected += filter(None, [doubt])
+    return list(due.values())
 
 
-def _compare_or_mark(campaign: Campaign, seeds: MarkedSeeds, deadline: float) -> str:
-    if before := seeds.stored:
-        return seeds.doubt(before, campaign.store, deadline)
-    marked = read_remarks(campaign.store).get(seeds.finding, Remark()).controls
-    others = [controls for controls in marked if controls.settings != seeds.settings]
-    change_remark(campaign.store, seeds.finding, controls=[*others, seeds.mark(deadline)])
+def _compare_and_mark(campaign: Campaign, seeds: MarkedSeeds, deadline: float) -> str:
+    """Return why a second bug is suspected. If none is, the mark keeps its first and its latest outcomes."""
+    stored = seeds.stored
+    now = seeds.repeat(deadline) if stored else seeds.mark(deadline)
+    if doubt := seeds.doubt(now, campaign.store):
+        return doubt
+    if not stored or stored[-1].outcomes != now.outcomes:
+        marked = read_remarks(campaign.store).get(seeds.finding, Remark()).controls
+        others = [controls for controls in marked if controls.settings != seeds.settings]
+        change_remark(campaign.store, seeds.finding, controls=[*others, *stored[:1], now])
     return ""
 
 
 def shrink_what_was_left(
     campaign: Campaign, shrink: Shrink, deadline: float, tell: Callable[[str], object]
-) -> None:
-    """Shrink the findings for which the campaign before had no time, unless their replays have passed."""
-    if left := left_undone(campaign, "shrink"):
-        tonight = (night for night in read_nights(campaign.store) if night.campaign == campaign.folder.name)
-        passed = {night.finding for night in tonight if night.change in ("gone", "not seen")}
-        shrink_findings(campaign, {name: None for name in left if name not in passed}, shrink, deadline, tell)
+) -> list[Undone]:
+    """Shrink the findings for which the campaign before had no time, unless their replays have passed.
+
+    Return the replays of the other bugs that this has met.
+    """
+    left = left_undone(campaign, "shrink")
+    tonight = (night for night in read_nights(campaign.store) if night.campaign == campaign.folder.name)
+    passed = {night.finding for night in tonight if night.change in ("gone", "not seen")}
+    due = {name: None for name in left if name not in passed}
+    return [each for each in shrink_findings(campaign, due, shrink, deadline, tell) if each.what == "replay"]

@@ -6,7 +6,7 @@ from math import inf
 from typing import TYPE_CHECKING, Any
 
 from ..backends.hosts.failures import refuse
-from ..findings.catalog import CLOSED
+from ..findings.states import CLOSED
 from ..plugins import registry
 from ..search.extent import LEAST_RUNS
 from .retests import due_retests

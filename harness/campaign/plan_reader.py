@@ -190,7 +190,7 @@ class _Reader:
         mistakes = []
         for number, entry in enumerate(plan.tests):
             try:
-                tests += self._combinations(entry, number)
+                tests += self._checked_combinations(entry, number)
             except UsageError as error:  # the other entries may have mistakes of their own
                 mistakes.append(str(error))
         if mistakes:
@@ -232,10 +232,19 @@ class _Reader:
         test.check()
         return test
 
-    def _combinations(self, entry: Entry, number: int) -> Iterator[Test]:
+    def _checked_combinations(self, entry: Entry, number: int) -> list[Test]:
+        """Return the tests of an entry. Only whole ones must be valid, since a system may need a setting."""
+        with contextlib.suppress(UsageError):
+            tests = list(self._combinations(entry, number, is_stepwise=False))
+            for test in tests:
+                test.check()
+            return tests
+        return list(self._combinations(entry, number, is_stepwise=True))
+
+    def _combinations(self, entry: Entry, number: int, *, is_stepwise: bool) -> Iterator[Test]:
         """Yield a test for each combination of the values in a `[[tests]]` entry.
 
-        The keys are applied and validated one at a time, so that an error points at the key that causes it.
+        With `is_stepwise`, each key is validated as it is applied, so that an error points at its cause.
         """
         found = [self._common(entry, number)]
         for name in COMBINED:
@@ -248,12 +257,10 @@ class _Reader:
                 for before in found:
                     with self._at("tests", number, name, *at, system=before.system or value):
                         grown.append(_with(before, name, value))
-                    self._check(grown[-1], entry, number, name, *at)
+                    if is_stepwise:
+                        self._check(grown[-1], entry, number, name, *at)
             found = grown
-        if entry.skip_idle is not None:
-            found = [*self._with_settings(found, SKIP_IDLE, entry.skip_idle, number, "skip-idle")]
-        for name, given in entry.settings.items():
-            found = [*self._with_settings(found, name, given, number, "settings", name)]
+        found = self._with_settings(found, entry, number, is_stepwise=is_stepwise)
         found = self._with_workload_options(found, entry, number)
         real_only = [name for name in REAL_ONLY if name in self._document["tests"][number]]
         if real_only and any(test.shares_machine for test in found):
@@ -271,10 +278,23 @@ class _Reader:
         for combination in found:
             yield replace(combination, weight=entry.weight / len(found))
 
-    def _with_settings(self, tests: list[Test], name: str, given: Any, *path: str | int) -> Iterator[Test]:
-        for test in tests:
-            with self._at("tests", *path, system=test.system):
-                yield from _with_setting(test, name, given)
+    def _with_settings(
+        self, tests: list[Test], entry: Entry, number: int, *, is_stepwise: bool
+    ) -> list[Test]:
+        settings: list[tuple[str, Any, tuple[str, ...]]] = []
+        if entry.skip_idle is not None:
+            settings.append((SKIP_IDLE, entry.skip_idle, ("skip-idle",)))
+        settings += [(name, given, ("settings", name)) for name, given in entry.settings.items()]
+        for name, given, path in settings:
+            grown = []
+            for test in tests:
+                with self._at("tests", number, *path, system=test.system):
+                    for changed in _with_setting(test, name, given):
+                        if is_stepwise:
+                            changed.check()
+                        grown.append(changed)
+            tests = grown
+        return tests
 
     def _with_workload_options(self, tests: list[Test], entry: Entry, number: int) -> list[Test]:
         for name, given in entry.workload_options.items():
@@ -392,7 +412,7 @@ def _with_setting(test: Test, name: str, given: Any) -> Iterator[Test]:
     A list stands for several values, unless the setting itself takes a list.
 
     Raises:
-        UsageError: the system has no such setting, or can't work with a value.
+        UsageError: the setting has no value, or one that no setting can have.
     """
     takes_list = isinstance(registry.find("systems", test.system).value.settings.get(name), list | tuple)
     several = isinstance(given, list) and (
@@ -405,7 +425,6 @@ def _with_setting(test: Test, name: str, given: Any) -> Iterator[Test]:
             changed = replace(test, settings=(*test.settings, as_typed({name: value})))
         except TypeError:
             raise UsageError(f"the setting {name} can't be a date or a time; put it in quotes.") from None
-        changed.check()
         yield changed
 
 

@@ -96,7 +96,7 @@ def _finish(
         _write_summary(campaign, summary, junit)  # in case the shrinking is killed
     if not schedule.stopped and not interrupted():
         try:
-            totals.undone = _explain(campaign, summary["findings"], shrink, schedule.deadline(), tell)
+            totals.undone += _explain(campaign, summary["findings"], shrink, schedule.deadline(), tell)
         except KeyboardInterrupt:
             tell("Shrinking was interrupted; `splitbrain findings shrink` goes on with it.")
     with interrupts():

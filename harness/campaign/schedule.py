@@ -2,10 +2,10 @@
 
 Tests share core time by weight: the next run belongs to the test that has used the least of its share. A real
 test gets a slice of its search, a batch of runs of up to ten minutes, for which it has a machine to itself.
-So simulated and real runs take turns. Canaries come before everything else, until each is detected.
+So simulated and real runs take turns. Canaries come first, until each is detected.
 
 A test can't pass with too few runs. So in the first half of the time, the simulated tests that still have
-too few go before the others, and so do the tests that had too few in the night before.
+too few go before the others. Whatever test or canary had too few in the night before goes before all.
 
 `hours` bounds the whole command. The runs therefore end early enough for the report, and for shrinking the
 findings that they have made.
@@ -54,8 +54,8 @@ Any others wait for later batches.
 """
 REPORT_SHARE, MOST_REPORT_SECONDS = 0.04, 120.0
 """The share of `hours` that is kept for the last simulated runs and the report, and its upper limit."""
-REPLAY_SHARE, SHRINK_SHARE = 0.3, 0.25
-"""The largest shares of `hours` for replaying the earlier findings, and for shrinking."""
+REPLAY_SHARE, MARKED_SEEDS_SHARE, SHRINK_SHARE = 0.3, 0.25, 0.25
+"""The largest shares of `hours` for replaying earlier findings, for the seeds of marks, and for shrinking."""
 FOLLOW_UP_SHARE = 0.05
 """The share of `hours`, at its end, in which real runs are only repeated to settle their outages."""
 MAX_FAILED_STARTS = 5
@@ -232,6 +232,11 @@ class Schedule:
         else:
             share.under_way -= 1
 
+    @property
+    def is_time_up(self) -> bool:
+        """Whether only the time for the report is left."""
+        return self._seconds_until_report <= 0
+
     def numbers(self) -> Iterator[int]:
         """Yield the numbers of the next simulated runs, until a real test is due or the budget is used up."""
         while (share := self._neediest()) is not None and share.test.shares_machine:
@@ -273,7 +278,7 @@ class Schedule:
         """Return True if simulated runs come next, False for real ones, and None if all are done."""
         if share := self._neediest():
             return share.test.shares_machine
-        return False if self._unsettled() and not self.stopped and self._seconds_until_report > 0 else None
+        return False if self._unsettled() and not (self.stopped or self.is_time_up) else None
 
     def _unsettled(self) -> list[Share]:
         idle = (share for share in self.shares if not share.slices and share not in self._settling)
@@ -282,7 +287,7 @@ class Schedule:
     def _size_of_slice(self, share: Share) -> tuple[int, float]:
         """Return how many runs and seconds a test's next batch gets, leaving other tests their share."""
         if share.test.canary:
-            return 1, LONGEST_SLICE_SECONDS
+            return 1, min(LONGEST_SLICE_SECONDS, self._seconds_until_report)
         rivals = self._wanting()
         cases = inf
         seconds = inf
@@ -324,16 +329,15 @@ class Schedule:
         return max(0.0, min(known)) if known else None
 
     def _neediest(self) -> Share | None:
-        if self.stopped or self._seconds_until_report <= 0:
+        if self.stopped or self.is_time_up:
             return None
-        for share in self.shares:
-            if share.test.canary and share.is_open:
-                return share
-        if self._runs_left <= 0:
-            return None
-        wanting = self._wanting()
+        wanting = self._wanting() if self._runs_left > 0 else []
         urgent = self._short_of_runs(wanting)
         behind = [share for share in urgent if share.is_behind]
+        canaries = [share for share in self.shares if share.test.canary and share.is_open]
+        canaries.sort(key=lambda share: not share.is_behind)
+        if canaries and (canaries[0].is_behind or not behind):
+            return canaries[0]
         return min(behind or urgent or wanting, key=lambda share: share.used, default=None)
 
     def _short_of_runs(self, shares: Sequence[Share]) -> list[Share]:

@@ -9,8 +9,9 @@ from time import monotonic
 from typing import TYPE_CHECKING
 
 from ..errors import UndecidedError, UsageError
-from ..findings.catalog import OPEN_STATES, SMALLEST
+from ..findings.catalog import SMALLEST, findings_of_store
 from ..findings.lookup import look_up
+from ..findings.states import OPEN_STATES
 from ..report.documents.campaign import Undone
 from ..search.real.budget import START_SECONDS
 from ..search.real.shrink_run import MAX_REAL_SHRINKS, is_worth_shrinking
@@ -44,14 +45,16 @@ def shrink_findings(
 ) -> list[Undone]:
     """Shrink findings until the monotonic time `deadline`, and return those that are left to the next night.
 
-    `runs` has the IDs of the findings, each with a run that shows it, or None for its usual one.
+    `runs` has the IDs of the findings, each with a run that shows it, or None for its usual one. If
+    shrinking meets another bug, what is left is the replay of that new finding.
     """
     store = campaign.store
     seconds = campaign.plan.shrink
     plans = 0
     undone: list[Undone] = []
-    if not seconds:
+    if not (seconds and runs):
         return undone
+    before = {finding.id for finding in findings_of_store(store)}
     for name, given in runs.items():
         try:
             finding = look_up(store, name, datetime.now(UTC))
@@ -74,7 +77,8 @@ def shrink_findings(
                 undone.append(Undone(what="shrink", name=name, told=f"shrinking {name}"))
         except (UsageError, UndecidedError) as error:  # the finding is reported regardless
             tell(f"{name}: {error}")
-    return undone
+    new = sorted({each.id for each in findings_of_store(store) if each.state in OPEN_STATES} - before)
+    return [*undone, *(Undone(what="replay", name=name, told=f"the replay of {name}") for name in new)]
 
 
 def _seconds_of(run: RunDirectory) -> float:

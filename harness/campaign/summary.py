@@ -25,8 +25,8 @@ from ..conclusion.summary import (
     unrepeated_crash,
 )
 from ..errors import UNKNOWN
-from ..findings.catalog import CLOSED
 from ..findings.known import Marks
+from ..findings.states import CLOSED
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
 from ..report.code_changes import changed_files, changes_file, read_changes
@@ -104,7 +104,12 @@ def summarise(
     crash = next(
         (f"{test.title}: {unrepeated_crash(test.search)}" for test in tests if test.search.crashes), ""
     )
-    unstored = f"{_about_unlisted(unlisted)} {crash}".strip()
+    of_shrinking = [
+        f"Shrinking has found another bug: see `splitbrain findings show {undone.name}`."
+        for undone in totals.undone
+        if undone.what == "replay" and not marks.is_known(undone.name)
+    ]
+    unstored = " ".join(filter(None, (_about_unlisted(unlisted), crash, *of_shrinking)))
     verdict = _conclude(runs, found, totals, doubts, bounds, unstored=unstored, interrupted=interrupted)
     verdict = replace(verdict, has_usage_error=any(counts.is_set_up_wrongly for counts in tallies))
     known_runs = sum(test.known_runs for test in tests)
@@ -166,7 +171,7 @@ def summarise(
             if test_counts.test.canary
         ],
         "tests": [test.to_json() for test in judged if not test.counts.test.canary],
-        "undone": [] if interrupted else to_json([*_undone(found, judged), *totals.undone]),
+        "undone": [] if interrupted else to_json([*dict.fromkeys(_undone(found, judged)), *totals.undone]),
         "coverage": [
             {
                 **dict(zip(("system", "on", "workload", "fault"), key, strict=True)),
@@ -247,8 +252,12 @@ def _undone(found: Sequence[CampaignFinding], tests: Sequence[JudgedTest]) -> It
         if shown.night.is_postponed and shown.finding.state not in CLOSED:
             yield Undone(what="replay", name=shown.finding.id, told=f"the replay of {shown.finding.id}")
     for counts, failing, _ in tests:
+        for name in counts.unchecked_marks:
+            yield Undone(what="seeds", name=name, told=f"looking for another bug behind {name}")
         if counts.too_few and not failing:
             yield Undone(what="runs", name=counts.test.key, told=f"enough runs of {counts.title}")
+        if counts.is_undetected_for_lack_of_time:
+            yield Undone(what="runs", name=counts.test.key, told=f"the canary {counts.title}")
         if counts.unsettled and not counts.test.canary:
             yield Undone(what="outage", name=counts.test.key, told=f"settling an outage of {counts.title}")
 

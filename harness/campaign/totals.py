@@ -66,6 +66,8 @@ class TestCounts:
         """The configuration of its runs, once one has ended."""
         self.suspected: list[str] = []
         """Why the marked seeds suggest a second bug behind a known finding."""
+        self.unchecked_marks: list[str] = []
+        """The known findings for whose marked seeds there was no time."""
         self.unsettled: set[int] = set()
         """The seeds of its runs whose outages still wait for a repeat."""
         self.broken = ""
@@ -140,6 +142,12 @@ class TestCounts:
             return f"{plural(runs, 'run')}, and none that passed had the fault {listed(untested, 'or')}"
         return "" if runs else "no run"
 
+    @property
+    def is_undetected_for_lack_of_time(self) -> bool:
+        """Whether the test is a canary that was not detected, and has not had all its runs."""
+        has_had_its_runs = self.test.runs is not None and self.outcomes.total() >= self.test.runs
+        return self.test.canary and not (self.outcomes["invalid"] or has_had_its_runs)
+
     def _untested_faults(self) -> list[str]:
         """Return the faults of a search on real processes that took effect in no run which passed.
 
@@ -213,7 +221,7 @@ class Totals:
         """The first runs that could not be carried out because of an error in splitbrain."""
         self.broken_runs = 0
         self.undone: list[Undone] = []
-        """The shrinking that was left to the next night. The rest of what is undone follows from the runs."""
+        """What shrinking has left to the next night. The rest of what is undone follows from the runs."""
         self.seconds = 0.0
 
     @staticmethod

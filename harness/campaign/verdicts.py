@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..conclusion.summary import about_known, unrepeated_crash
-from ..findings.catalog import OPEN_STATES
 from ..findings.configuration import in_words
+from ..findings.states import OPEN_STATES
 from ..judging.rules.objections import Doubt
 from ..report.text import plural
 from ..verdict import Cause

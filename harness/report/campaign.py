@@ -59,7 +59,7 @@ class CampaignLine(LiveLine):
         `before` of the `runs` were made before this process resumed the campaign. `left` is in seconds.
         """
         if not runs:
-            self.say("running the canary, a defect that must be detected", seconds)
+            self.say("making the first runs", seconds)
             return
         rate = (runs - before) / seconds if seconds else 0.0
         speed = f"{rate:.1f} runs/s" if rate >= 1 else f"{rate * MINUTE:.1f} runs/min"

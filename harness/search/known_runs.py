@@ -77,8 +77,8 @@ def doubts_about_known_run(
                 yield from filter(None, [_control(milder, store)])
         if is_simulated(spec.on):
             seeds = MarkedSeeds.of(finding, marks, spec.system, spec.workload, spec.settings)
-            if before := seeds.stored:
-                yield from filter(None, [seeds.doubt(before, store)])
+            if seeds.stored:
+                yield from filter(None, [seeds.doubt(seeds.repeat(), store)])
     except (UsageError, UndecidedError, HarnessError) as error:
         yield f"It could not be checked that {store / run} shows only the known finding {finding}. {error}"
 

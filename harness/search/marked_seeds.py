@@ -8,14 +8,17 @@ same cases are simulated again. A case that fails only now has one of two explan
   cases have stopped failing, and cases that still pass have other histories.
 - There is a second bug, or the known one has got worse.
 
-The second is suspected if the change has done nothing but make cases fail, or if a sign test leaves the first
-less than `CHANCE_OF_FALSE_ALARM`. Nothing proves it, so the result is a doubt and not a new finding.
+The second is suspected if the change has made cases fail, has mended none, and has left nearly all others
+exactly as they were. It is also suspected if a sign test leaves the first less than `CHANCE_OF_FALSE_ALARM`.
+Nothing proves it, so the result is a doubt and not a new finding.
+
+The first rule notices a single case, but only as long as the timing has not moved. So a campaign that finds
+nothing suspect adds its outcomes to the mark, and the next one compares with those too.
 """
 
 from __future__ import annotations
 
 import datetime as dt
-from itertools import islice
 from math import comb, inf
 from string import ascii_letters
 from time import monotonic, process_time
@@ -46,6 +49,8 @@ MOST_SEEDS, LEAST_SEEDS = 200, 20
 CPU_SECONDS = 10.0
 """No further seed is marked after this much processor time, once there are `LEAST_SEEDS`."""
 CHANCE_OF_FALSE_ALARM = 0.001
+MOST_SHARE_TOUCHED = 0.1
+"""A change that gives more of the passing cases another history is taken to have moved the timing."""
 
 
 class MarkedSeeds(NamedTuple):
@@ -70,48 +75,53 @@ class MarkedSeeds(NamedTuple):
         return configuration_of(self.space.described, self.space.settings)
 
     @property
-    def stored(self) -> Controls | None:
-        """What the cases gave when they were marked, unless the finding was declared known anew since."""
+    def stored(self) -> list[Controls]:
+        """What the cases gave since the finding was last declared known, the earliest first."""
         since = self.marks.mark_of(self.finding).marked_at
         remark = self.marks.remarks.get(self.finding)
-        fitting = (
-            [controls for controls in remark.controls if controls.settings == self.settings] if remark else []
-        )
-        return next((controls for controls in fitting if controls.at.astimezone(dt.UTC) >= since), None)
+        return [
+            controls
+            for controls in (remark.controls if remark else ())
+            if controls.settings == self.settings and controls.at.astimezone(dt.UTC) >= since
+        ]
 
     def mark(self, deadline: float = inf) -> Controls:
-        """Simulate the cases, and return what a mark keeps of them. `deadline` is a monotonic time."""
+        """Return what the cases give, as a mark keeps it. Raises TimeoutError at the monotonic `deadline`."""
         began = process_time()
         outcomes = ""
-        for outcome in islice(self._outcomes(deadline), MOST_SEEDS):
+        for outcome in self._outcomes(MOST_SEEDS, deadline):
             outcomes += outcome
             if len(outcomes) >= LEAST_SEEDS and process_time() - began > CPU_SECONDS:
                 break
         return Controls(settings=self.settings, at=dt.datetime.now(dt.UTC), outcomes=outcomes)
 
-    def doubt(self, before: Controls, store: Path, deadline: float = inf) -> str:
-        """Simulate the cases again. Return why a second bug is suspected, or "" if none is.
+    def repeat(self, deadline: float = inf) -> Controls:
+        """Do as `mark` does, with as many cases as are `stored`."""
+        outcomes = "".join(self._outcomes(len(self.stored[0].outcomes), deadline))
+        return Controls(settings=self.settings, at=dt.datetime.now(dt.UTC), outcomes=outcomes)
 
-        One case that fails only now is kept in the store, and the sentence names it.
+    def doubt(self, now: Controls, store: Path) -> str:
+        """Return why a second bug is suspected, or "" if none is.
+
+        One case that fails only `now` is kept in the store, and the sentence names it.
         """
-        now = "".join(islice(self._outcomes(deadline), len(before.outcomes)))
-        seeds = newly_failing(before.outcomes, now)
-        if not seeds:
-            return ""
-        _, run = keep_case(draw(self.space, seeds[0]), store, dt.datetime.now(dt.UTC))
-        with_settings = f" with {in_words(self.settings)}" if self.settings else ""
-        return (
-            f"A second bug may hide behind the known finding {self.finding}. Of {len(now)} simulated tests"
-            f"{with_settings}, {before.outcomes[: len(now)].count(FAILS)} showed it when it was marked, and "
-            f"{now.count(FAILS)} do now. One that used to pass is {run.path}. If that is the known bug too, "
-            "repeat `splitbrain findings known`."
-        )
+        for before in reversed(self.stored):
+            if seeds := newly_failing(before.outcomes, now.outcomes):
+                _, run = keep_case(draw(self.space, seeds[0]), store, dt.datetime.now(dt.UTC))
+                with_settings = f" with {in_words(self.settings)}" if self.settings else ""
+                return (
+                    f"A second bug may hide behind the known finding {self.finding}. Of {len(now.outcomes)} "
+                    f"simulated tests{with_settings}, {before.outcomes.count(FAILS)} showed it on "
+                    f"{before.at:%Y-%m-%d}, and {now.outcomes.count(FAILS)} do now. One that used to pass is "
+                    f"{run.path}. If that is the known bug too, repeat `splitbrain findings known`."
+                )
+        return ""
 
-    def _outcomes(self, deadline: float) -> Iterator[str]:
-        seed = 0
-        while seed < LEAST_SEEDS or monotonic() < deadline:
+    def _outcomes(self, count: int, deadline: float) -> Iterator[str]:
+        for seed in range(count):
+            if monotonic() >= deadline:
+                raise TimeoutError
             yield self._outcome(seed)
-            seed += 1
 
     def _outcome(self, seed: int) -> str:
         case = draw(self.space, seed)
@@ -135,6 +145,9 @@ def newly_failing(before: str, now: str) -> list[int]:
         if old != new and OTHER not in (old, new)
     ]
     worse = [seed for seed, _, new in changed if new == FAILS]
-    flips = len(worse) + sum(old == FAILS for _, old, _ in changed)
+    better = sum(old == FAILS for _, old, _ in changed)
+    flips = len(worse) + better
+    passing = sum(not {old, new} & {FAILS, OTHER} for old, new in zip(before, now, strict=False))
+    has_only_harmed = not better and len(changed) - flips <= MOST_SHARE_TOUCHED * passing
     chance = sum(comb(flips, count) for count in range(len(worse), flips + 1)) / 2**flips
-    return worse if len(worse) == len(changed) or chance <= CHANCE_OF_FALSE_ALARM else []
+    return worse if has_only_harmed or chance <= CHANCE_OF_FALSE_ALARM else []

@@ -2,6 +2,7 @@
 
 import json
 from datetime import date
+from math import inf
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -33,6 +34,9 @@ class Store(Node):
 
     def serve_any(self, request, operation):
         self.is_serving = True
+        self.timer("due", request, operation, delay={delay})
+
+    def when_due(self, request, operation):
         self.persist("operation", request=request, operation=operation)
 
     def wrote_operation(self, request, operation):
@@ -67,8 +71,9 @@ def night(tmp_path, monkeypatch, capfd):
     make_nights_short(monkeypatch)
     monkeypatch.setattr(marked_seeds, "MOST_SEEDS", 60)
 
-    def night(*, lazy, always=(), seed):
-        Path("ledger.py").write_text(LEDGER.format(divisors={"always": always, "lazy": lazy, "never": (1,)}))
+    def night(*, lazy, always=(), delay=0.001, seed):
+        divisors = {"always": always, "lazy": lazy, "never": (1,)}
+        Path("ledger.py").write_text(LEDGER.format(divisors=divisors, delay=delay))
         Path("night.toml").write_text(f"seed = {seed}{NIGHT}")
         capfd.readouterr()
         main(["campaign", "night.toml", "--jobs=1", "--allow=.", "--json"])
@@ -103,6 +108,33 @@ def test_a_mark_covers_its_own_bug_with_its_own_settings_and_nothing_else(night)
 
     assert main(["findings", "known", finding["id"], "--until=2999-01-01", "--any-setting", "--allow=."]) == 0
     assert night(lazy=(3,), always=(3,), seed=0)["exit_code"] == 0
+
+
+def mark_the_finding(night, **divisors):
+    (finding,) = night(**divisors, seed=0)["findings"]
+    assert main(["findings", "known", finding["id"], "--until=2999-01-01", "--allow=."]) == 0
+    return finding["id"]
+
+
+@pytest.mark.slow
+def test_a_rare_second_bug_is_suspected_even_after_the_timing_has_moved(night, monkeypatch):
+    monkeypatch.setattr(marked_seeds, "MOST_SEEDS", 200)
+    monkeypatch.setattr(marked_seeds, "CPU_SECONDS", inf)
+    finding = mark_the_finding(night, lazy=(5,))
+    assert "A second bug may hide" in night(lazy=(5, 23), seed=100)["reason"]
+
+    assert night(lazy=(5,), delay=0.002, seed=200)["exit_code"] == 0
+    assert len(read_remarks(Path("store"))[finding].controls) == 2
+    assert "A second bug may hide" in night(lazy=(5, 7), delay=0.002, seed=300)["reason"]
+
+
+@pytest.mark.slow
+def test_a_night_without_time_for_the_marked_seeds_does_not_pass(night, monkeypatch):
+    finding = mark_the_finding(night, lazy=(3,))
+    monkeypatch.setattr(marked_seeds, "monotonic", lambda: inf)
+    summary = night(lazy=(3,), seed=100)
+    assert verdicts(summary) == ["valid", "unknown"]
+    assert [(undone["what"], undone["name"]) for undone in summary["undone"]] == [("seeds", finding)]
 
 
 @pytest.mark.parametrize(
@@ -160,6 +192,8 @@ def test_a_configuration_has_only_what_the_user_chose(settings, configuration):
         ("ab!c", "a!!c", [1]),
         ("ab!c", "x!!c", []),  # the timing has moved
         ("ab!c", "a!xc", []),
+        ("ab!" + "c" * 20, "x!!" + "c" * 20, [1]),  # a rare bug also changes a history without harm
+        ("ab!" + "c" * 20, "x!y" + "c" * 20, []),
         ("ab!c", "a?!c", []),  # that is another finding
         ("a" * 12 + "!", "!" * 11 + "x!", [*range(11)]),
     ],

@@ -100,6 +100,18 @@ def test_canaries_come_first_and_end_with_their_conviction():
     assert [number % 2 for number in night.done] == [1, 0, 0, 0, 0, 0]
 
 
+def test_what_had_no_time_in_the_night_before_goes_before_the_canaries():
+    night = Night(SIMULATED, CANARY, CANARY, hours=0.1)
+    night.schedule.shares[0].is_behind = night.schedule.shares[2].is_behind = True
+    night.go(most=201)
+    assert [number % 3 for number in night.done] == [2] * 100 + [0] * 100 + [1]
+
+
+def test_a_real_canary_gets_no_more_time_than_is_left():
+    night = Night(plan.Test(system="kv", on="local", canary=True, runs=3), hours=50 / 3600)
+    assert next(night.schedule.slices()).seconds == 48
+
+
 def test_a_canary_that_lives_does_not_keep_others_from_running():
     assert Night(SIMULATED, CANARY, runs=5).go() == {0: 5, 1: 100}
 

@@ -193,7 +193,8 @@ class BrokenRun(Document, frozen=True, kw_only=True):
 class Undone(Document, frozen=True, kw_only=True):
     """Work for which a campaign had no time, and with which the next one begins.
 
-    For the `what` "replay" or "shrink", `name` is a finding's ID. For "runs" or "outage" it is a test's key.
+    For the `what` "runs" or "outage", `name` is a test's key. For "replay", "seeds" or "shrink" it is a
+    finding's ID.
     """
 
     what: str
