@@ -79,11 +79,10 @@ class MarkedSeeds(NamedTuple):
         """What the cases gave since the finding was last declared known, the earliest first."""
         since = self.marks.mark_of(self.finding).marked_at
         remark = self.marks.remarks.get(self.finding)
-        return [
-            controls
-            for controls in (remark.controls if remark else ())
-            if controls.settings == self.settings and controls.at.astimezone(dt.UTC) >= since
-        ]
+        if remark is None:
+            return []
+        fitting = (controls for controls in remark.controls if controls.settings == self.settings)
+        return [controls for controls in fitting if controls.at.astimezone(dt.UTC) >= since]
 
     def mark(self, deadline: float = inf) -> Controls:
         """Return what the cases give, as a mark keeps it. Raises TimeoutError at the monotonic `deadline`."""

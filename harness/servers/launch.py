@@ -11,6 +11,7 @@ from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
+from ..plugins.allowed_code import CODE, run_with_copy
 from ..plugins.source_files import line_of, source_of
 from ..support.server_settings import (
     ACCEPT,
@@ -169,6 +170,8 @@ def _launch(adapter: Servers, node: ServerNode, restarted: ServerNode, build: di
         "path": [_beside_adapter(system, pattern) for pattern in system.path],
         "faults": _fault_commands(adapter, node),
     }
+    if role.user and (run := run_with_copy(Path(source_of(system)).absolute())):
+        launch["stored_code"] = str(run / CODE)
     if build.get("keeps_owners"):
         launch["container"] = plain_container(node)
     launch.update(role.launch(node))  # type: ignore[typeddict-item]  # our own, see `ServerRole.launch`

@@ -9,6 +9,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import zipfile
 import zlib
 from contextlib import ExitStack
@@ -261,3 +262,21 @@ def test_the_replay_file_of_an_issue_names_only_its_own_copy_of_the_code(tmp_pat
         json.loads(Path("issue/replay.json").read_text())["case"]["system"] == "./code/volatile.py:Volatile"
     )
     assert splitbrain("replay", "replay.json", "--allow", "code", cwd="issue").code == 1
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root starts a server as another user")
+def test_a_server_with_a_user_is_replayed_from_its_copy_in_a_private_store(monkeypatch):
+    with tempfile.TemporaryDirectory() as project:
+        Path(project).chmod(0o755)
+        monkeypatch.chdir(project)
+        splitbrain("init", "mydb.py")
+        adapter = Path("mydb.py").read_text().replace('"python3"', '"/usr/bin/python3"')
+        Path("mydb.py").write_text(adapter.replace("nodes = 1", 'user = "nobody"\n    nodes = 1'))
+        server = Path("mydb_server.py")
+        server.write_text(f"import os\nassert os.getuid()\n{server.read_text()}")
+        assert splitbrain("run", "./mydb.py:Mydb", "--faults=none", "--time-limit=2").code == 0
+        for file in Path().glob("mydb*.py"):
+            file.unlink()
+        assert Path("store").stat().st_mode & 0o077 == 0
+        replayed = splitbrain("replay", "store/mydb/latest", "--once")
+        assert replayed.code == 0, replayed

@@ -21,8 +21,8 @@ class Account:
     """A user by name, or None for the agent's own.
 
     Only real root can become another user. Root of a user namespace has one uid, which it maps to a non-zero
-    one in a nested namespace. So does real root with `keeps_owner`, so that a server from an image can
-    read the files too. An ordinary user is not changed.
+    one in a nested namespace. So does real root with `keeps_owner`, so that a server can read its
+    files in an image or a private store. An ordinary user is not changed.
 
     Raises:
         OSError: root is asked for a user that this host doesn't have.

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..bootstrap import MARK
+from .account import Account
 from .events import variables
 from .sandbox import Sandbox
 
@@ -32,16 +33,23 @@ def configure_builds(server: Mapping[str, Any], run: Path) -> list[dict[str, Any
     descriptions = [server, *([server["upgraded"]] if "upgraded" in server else [])]
     has_image = any("image" in each["build"] for each in descriptions)
     builds = [(_in_image if "image" in each["build"] else _on_host)(each) for each in descriptions]
+    keeps_owner = has_image or _is_locked_out(server)
     for build in builds:
         build["environment"][MARK] = str(run)
         build["environment"] = variables(build["events"]) | build["environment"]
-        build["keeps_owner"] = has_image
+        build["keeps_owner"] = keeps_owner
     if len(builds) > len({_identity(each) for each in builds}):
         raise OSError(
             f"The upgrade would change nothing: the server already starts from {name_of(builds[0])}. Name "
             "the old version with --program or --image."
         )
     return builds
+
+
+def _is_locked_out(server: Mapping[str, Any]) -> bool:
+    """Return whether a server's user can't reach its code, because that lies in a private store."""
+    code = server.get("stored_code", "")
+    return bool(code) and Path(code).is_dir() and not Account(server["user"]).may_enter(Path(code))
 
 
 def name_of(build: Mapping[str, Any]) -> str:
