@@ -22,7 +22,7 @@ QUOTED_LINES = 3
 KEEP_DISABLED = r"""
 exec 9</usr/sbin; flock 9
 enabled() {
-    find /etc/systemd/system/*.wants /etc/systemd/system/*.requires /etc/rc[2-5S].d -type l \
+    find /etc/systemd/system /etc/rc[2-5S].d -type l ! -lname /dev/null \
         ! -name 'K[0-9][0-9]*' 2>/dev/null || :
 }
 before=$(enabled)
@@ -35,7 +35,7 @@ disable_new() {
     done
 }
 """
-"""A package enables its service by a link, for systemd or for the old init. The new links are taken back."""
+"""A package enables its service by links, for systemd or for the old init. The new links are taken back."""
 
 APT = r"""
 policy=/usr/sbin/policy-rc.d

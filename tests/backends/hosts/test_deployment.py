@@ -104,7 +104,7 @@ def test_packages_are_installed_only_when_asked(machines, runs, tmp_path, manage
     wrapped(tmp_path, "shelf", 'ship = ["bin"]\npackages = { "/installed" = "engine" }')
     wants = "/etc/systemd/system/multi-user.target.wants"
     machines.shell("h1", f"mkdir -p {wants} /etc/rc2.d; ln -s x {wants}/ssh.service")
-    enable = f"ln -sf x {wants}/engine.service; ln -sf x /etc/rc2.d/S01engine"
+    enable = f"ln -sf x {wants}/engine.service; ln -sf x /etc/rc2.d/S01engine; ln -sf x {wants}/../alias"
     write_script(tmp_path / "manager", f'policy-rc.d; echo "$* $?" >/installed; {enable}')
     machines.copy(tmp_path / "manager", Path(f"/usr/bin/{manager}"))
     write_script(tmp_path / "policy", "exit 0")
@@ -118,6 +118,7 @@ def test_packages_are_installed_only_when_asked(machines, runs, tmp_path, manage
         "101" if manager == "apt-get" else "0",
     ]
     assert machines.shell("h1", f"ls {wants}; ls /etc/rc2.d").split() == ["ssh.service", "K01engine"]
+    assert "alias" not in machines.shell("h1", f"ls {wants}/..")
     assert machines.shell("h1", "cat /usr/sbin/policy*") == (tmp_path / "policy").read_text()
 
 
