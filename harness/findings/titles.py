@@ -227,12 +227,14 @@ def missed_a_write(evidence: Mapping[str, Any]) -> bool:
 
 
 def has_repeated_value(evidence: Mapping[str, Any]) -> bool:
-    """Return whether the non-linearizable result contains a value twice that was written once."""
+    """Return whether the non-linearizable result contains a value more often than it was written."""
     found = (_blamed(evidence) or {}).get("result")
+    values = [operation.get("value") for operation in evidence.get("operations", ())]
     if isinstance(found, str):
-        written = {
-            value for op in evidence["operations"] if isinstance(value := op.get("value"), str) and value
-        }
+        written = {value for value in values if isinstance(value, str) and value}
         # Split a text of appends into the written values. Try the longest first: "v1" is no part of "v10".
         found = re.findall("|".join(map(re.escape, sorted(written, key=len, reverse=True))) or "$^", found)
-    return isinstance(found, list) and len(found) > len({repr(element) for element in found})
+    if not isinstance(found, list):
+        return False
+    writes = Counter(map(repr, values))
+    return any(count > max(1, writes[value]) for value, count in Counter(map(repr, found)).items())
