@@ -1,4 +1,4 @@
-"""The history builder's fast paths: one inlined loop for plain entries, and columns of whole operations.
+"""The history builder's fast path: one inlined loop for plain entries.
 
 An entry is plain if it has the fields of the native format with their usual types, and is valid. The loop
 stops at the first entry that is not plain and leaves it to the builder. All error reporting therefore
@@ -7,8 +7,7 @@ stays in the builder, and this loop only has to accept nothing invalid.
 
 from __future__ import annotations
 
-from itertools import chain, repeat
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from .history import FAIL, INFO, NEVER, NO_TIME, OK, Draft
 from .kafka import offsets_in
@@ -16,8 +15,6 @@ from .unread import NATIVE_FIELDS, foreign_fields
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-
-    from .unread import Field
 
 
 STATUS_OF_TYPE = {"ok": OK, "fail": FAIL, "info": INFO}
@@ -116,7 +113,7 @@ def take_plain(  # noqa: C901, PLR0911, PLR0912, PLR0915 - this loop avoids call
                 if ended == OK:
                     results[index] = entry.get("value")
                     if not is_native(entry):
-                        draft.unread[index] = foreign_fields(entry)
+                        draft.add_unread(index, foreign_fields(entry))
                     if not applied:
                         unapplied.add(index)
                 if error is not None:
@@ -124,48 +121,3 @@ def take_plain(  # noqa: C901, PLR0911, PLR0912, PLR0915 - this loop avoids call
     except (KeyError, TypeError, OverflowError):  # a field is missing, can't be hashed, or has over 64 bits
         return number
     return len(entries)
-
-
-class Successes(NamedTuple):
-    """Operations that ended with ok, as columns. Each is invoked and completed on its one line.
-
-    A process is an integer of 64 bits, and a key is a text, an integer or None. `unread` may be empty.
-    """
-
-    lines: Sequence[int]
-    processes: Sequence[int]
-    functions: Sequence[str]
-    keys: Sequence[str | int | None]
-    values: Sequence[Any]
-    results: Sequence[Any]
-    times: Sequence[int]
-    end_times: Sequence[int]
-    unread: Sequence[dict[Field, Any]]
-
-    def part(self, start: int, stop: int) -> Successes:
-        return Successes._make(column[start:stop] for column in self)
-
-
-def take_successes(draft: Draft, operations: Successes) -> None:
-    """Add operations to a draft in which none is open."""
-    first = len(draft.f)
-    indices = range(first, first + len(operations.lines))
-    positions = range(draft.lines.count, draft.lines.count + 2 * len(indices))
-    for function in dict.fromkeys(operations.functions):
-        draft.function_number(function)
-    for key in dict.fromkeys(operations.keys):
-        if key not in draft.keys.plain:
-            draft.keys.number(key)
-    draft.lines.add_each(chain.from_iterable(zip(operations.lines, operations.lines, strict=True)))
-    draft.process.extend(operations.processes)
-    draft.f.extend(map(draft.function_numbers.__getitem__, operations.functions))
-    draft.key.extend(map(draft.keys.plain.__getitem__, operations.keys))
-    draft.values += operations.values
-    draft.results += operations.results
-    draft.status.extend(repeat(OK, len(indices)))
-    draft.invoke.extend(positions[::2])
-    draft.complete.extend(positions[1::2])
-    draft.time.extend(operations.times)
-    draft.end_time.extend(operations.end_times)
-    draft.unread.update(zip(indices, operations.unread, strict=False))
-    draft.latest.update(zip(operations.processes, indices, strict=True))

@@ -111,6 +111,13 @@ def _pick(values: Column, places: Column, found: Column) -> None:
         found[at] = values[places[at]]
 
 
+@kernel
+def put(target: Column, places: Column, values: Column, offset: int) -> None:
+    """Write each value, plus an offset, at its place."""
+    for at in range(len(places)):
+        target[places[at]] = values[at] + offset
+
+
 @part
 def first_from(rising: Column, begin: int, end: int, bound: int) -> int:
     """Return the first index from `begin` on whose value is at least `bound`, or `end`."""
@@ -121,6 +128,28 @@ def first_from(rising: Column, begin: int, end: int, bound: int) -> int:
         else:
             end = middle
     return begin
+
+
+@kernel
+def run_starts(values: Column) -> Column:
+    """Return the places at which a run of consecutive numbers begins."""
+    starts = zeros(len(values))
+    count = 0
+    for at in range(len(values)):
+        if at == 0 or values[at] != values[at - 1] + 1:
+            starts[count] = at
+            count += 1
+    return shorter(starts, count)
+
+
+@kernel
+def in_runs(starts: Column, firsts: Column, places: Column) -> Column:
+    """Return the numbers at some places of runs, which are given by their starts and their first numbers."""
+    found = zeros(len(places))
+    for at in range(len(places)):
+        run = first_from(starts, 0, len(starts), places[at] + 1) - 1
+        found[at] = firsts[run] + places[at] - starts[run]
+    return found
 
 
 @kernel

@@ -74,7 +74,7 @@ def settle(draft: Draft, functions: Collection[str] = ()) -> list[str]:
     if (values, results, status) != (draft.values, draft.results, draft.status):
         for index, original in enumerate(map(Written, values, results, status)):
             if original != (draft.values[index], draft.results[index], draft.status[index]):
-                draft.written[index] = original
+                draft.add_written(index, original)
     return [note for note in notes if note]
 
 
@@ -130,7 +130,7 @@ def _settle_function(draft: Draft, number: int, name: str) -> str:
     if _are_reports(draft, answered, name):
         for index, report in zip(*answered, strict=True):
             fields = {Field("answer", str(field)): value for field, value in report.items()}
-            draft.unread.setdefault(index, {}).update(fields)
+            draft.add_unread(index, fields)
             draft.results[index] = None
         return ""
     return _settle_answers(draft, answered, name)

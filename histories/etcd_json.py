@@ -64,8 +64,7 @@ def read_etcd(draft: Draft) -> str:
             if is_bare_range and not is_whole:
                 doubt = NO_KEYS
             draft.results[index] = _answer(f, request, answer, unread, is_whole=is_whole)
-            if unread:
-                draft.unread.setdefault(index, {}).update(unread)
+            draft.add_unread(index, unread)
         draft.values[index] = _request(f, request, is_protobuf=bool(headers))
     return doubt
 

@@ -82,6 +82,6 @@ def _copy_details(original: Draft, row: int, split: Draft, index: int) -> None:
     if row in original.errors:
         split.errors[index] = original.errors[row]
     if row in original.unread:
-        split.unread[index] = dict(original.unread[row])
+        split.add_unread(index, original.unread[row])
     if row in original.written:
-        split.written[index] = original.written[row]
+        split.add_written(index, original.written[row])

@@ -33,19 +33,6 @@ class Written(NamedTuple):
     status: int
 
 
-class Translated(dict[str, Any]):
-    """An entry in the native format that was made from a record of a foreign log.
-
-    `unread` has the record's remaining fields. `whole` is the foreign request or answer, if that holds more
-    than its value.
-    """
-
-    def __init__(self, entry: dict[str, Any], unread: dict[Field, Any], whole: Any = None) -> None:
-        super().__init__(entry)
-        self.unread = unread
-        self.whole = whole
-
-
 def foreign_fields(entry: Mapping[str, Any]) -> dict[Field, Any]:
     """Return the fields of a native entry that the format doesn't have."""
     return {

@@ -69,14 +69,17 @@ def _example(log: Log, history: History) -> list[str]:
     if not history:
         return []
     operation = history[next(telling, 0)]
-    records = [each for each in log.table.records if each.line == operation.line]
+    numbers = [number for number, line in enumerate(log.table.lines) if line == operation.line]
     parts = {"key": operation.key, "argument": operation.value, "result": operation.result}
     told = ", ".join(f"{name} {_short(value)}" for name, value in parts.items() if value is not None)
     outcome = operation.status if operation.applied else "mismatch"
     understood = f"{operation.f} by {operation.by}, {told + ', ' if told else ''}outcome {outcome}"
-    if len(records) != 1:  # an array may be all on one line
+    if len(numbers) != 1:  # an array may be all on one line
         return [f"One operation: {understood}"]
-    return [f"Line {operation.line}: {_cut(as_json(records[0]))}", f"is read as: {understood}"]
+    return [
+        f"Line {operation.line}: {_cut(as_json(log.table.record(numbers[0])))}",
+        f"is read as: {understood}",
+    ]
 
 
 def _short(value: object) -> str:

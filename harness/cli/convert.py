@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from splitbrain.histories import HistoryError
-from splitbrain.histories.writing import FORMS
+from splitbrain.histories.writing import FORMS, LINES_PER_BATCH
 
 from ..analysis.loading import load, with_remembered
 from ..analysis.options import CheckOptions
@@ -54,7 +55,9 @@ def convert(file: Path, out: Path, **options: Any) -> int:
     if out.suffix == ".edn" and (why := why_edn_would_differ(history, asked)):
         raise UsageError(f"{out} was not written. {why}")
     with replacing(out) as target:
-        target.writelines(f"{line}\n".encode() for line in form(history))
+        lines = form(history)
+        while batch := list(islice(lines, LINES_PER_BATCH)):
+            target.write("\n".join([*batch, ""]).encode())
     click.echo(f"Wrote {len(history):,} operations to {out}.")
     for sentence in what_is_left_out(history):
         click.echo(sentence)

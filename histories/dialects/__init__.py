@@ -8,10 +8,12 @@ A field gets its meaning from its name, its shape or the user, so that the log o
 that of a healthy one. Whether reads agree with writes never decides between two interpretations, since their
 disagreement is the very bug that we look for. It may only order the suggestions, or be a reason to ask.
 
-    records.py         the records of a log, as a table of fields
+    records.py         the records of a log, as a table with a column for each field (`../coded.py`)
+    filling.py         fills it in batches; opening.py gives nested fields their columns
     reading.py         `Reading`; reading_file.py is its TOML form
     vocabulary.py      what names and words suggest
     guess.py           `Guess`: the state of the guessing, which begins with what the user has stated
+    calls.py           the operations during the guessing; outcomes.py combines their outcomes
     guess_frame.py     1. which records are operations; their function, client and times (guess_times.py)
     guess_values.py    2. argument, result and key (guess_arguments.py, guess_results.py, guess_keys.py)
     guess_outcomes.py  3. the fields and words that tell how an operation ended (guess_flags.py)
@@ -22,8 +24,11 @@ disagreement is the very bug that we look for. It may only order the suggestions
     questions.py       the options that are suggested for an unexplained field
     stated.py          what the user has stated, and the log lacks
     unused_options.py  what the user has stated, and can have no effect
-    translation.py     records and a reading -> native entries; ends.py decides which calls never ended
-    layouts.py         the fields that each function uses; plain_rows.py translates ordinary rows in bulk
+    layouts.py         the fields that each function uses
+    rows.py            a. the records that are operations, with their values by our names
+    timeline.py        b. their invocations and completions in order; ends.py decides which never ended
+    translation.py     c. native entries, as columns
+    drafting.py        d. the history's columns; details.py keeps the other fields within reach
     replaced.py        writes that answer with the value that they replaced, or with a total
     log.py             all of these in order: `Log`
     quoting.py         the lines of a witness, as the log has them

@@ -5,16 +5,20 @@ It begins with what the user has stated in options such as `--map`, which no lat
 
 from __future__ import annotations
 
-from collections import Counter
 from copy import deepcopy
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ..coded import Coded, first_given
+from ..columns import joined
 from ..errors import HOW_TO_CONVERT, Caveat, HistoryError
 from . import vocabulary
+from .calls import Calls, Frame
 from .further_fields import is_note
 from .reading import ANY, MEANINGS, Question, Reading
+from .records import is_blank
 
 if TYPE_CHECKING:
+    from collections import Counter
     from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
     from ..readers.names import Names
@@ -43,19 +47,6 @@ NEEDED = frozenset({"client", "start", "event", "function", "key", "argument", "
 """The roles whose fields must exist. If a reading file names one that the log lacks, that is an error."""
 
 
-class GuessedCall(NamedTuple):
-    """One operation of a log, given by the numbers of the records with its request and its answer.
-
-    If the log has a single record for each operation, both numbers are the same.
-    """
-
-    function: str
-    request: int
-    answer: int | None
-    start: float
-    end: float
-
-
 class Contest(NamedTuple):
     """Records that the field `chosen` was given a role in a log, although the `rivals` would fit it too.
 
@@ -79,8 +70,9 @@ class Guess:
         """The operation names of the built-in models. It is empty if the model is the user's own."""
         self.reading = deepcopy(names.reading) if names.reading else Reading()
         self.stated_reading = self._fit_to_log()
-        self.calls: dict[str, list[GuessedCall]] = {}
+        self.calls: dict[str, Calls] = {}
         """The log's operations, by their name, such as "put"."""
+        self.frame = Frame(Coded.same("", 0), (), ())
         self.problems: list[tuple[int, str]] = []
         """What keeps the log from being read, each with the record that shows it."""
         self.questions: list[Question] = []
@@ -132,7 +124,7 @@ class Guess:
                 for path in self.table.called(name)
             ]
             for path, role in stated:
-                if all(each is None for each in self.answered(path, self.calls[function])):
+                if is_blank(self.answered(path, self.calls[function])):
                     continue  # the function doesn't use the field
                 combined = self._combined(path, function, role)
                 self.assign([path], combined, function)
@@ -179,7 +171,7 @@ class Guess:
                 del roles[path]
             elif path not in self.table.paths and (needed := NEEDED.intersection(assigned_role.values())):
                 message = f"the reading has {path} as the {min(needed)}, but the fields are {self.listed}"
-                raise HistoryError(self.table.records[0].source, None, message)
+                raise HistoryError(self.table.source(0), None, message)
         # A table by function may use the log's word for one that is renamed.
         renamed = {**self.reading.functions, **self.names.words}
         meanings = (each for words in self.reading.outcomes.values() for each in words.values())
@@ -208,7 +200,7 @@ class Guess:
             found = sorted(self.table.called(name), key=lambda path: vocabulary.side(path) == avoided)
             if not found and role not in OPTIONAL:
                 message = f"there is no field {name} to use as the {role}; the fields are {self.listed}"
-                raise HistoryError(self.table.records[0].source, None, f"{message}. {HOW_TO_CONVERT}")
+                raise HistoryError(self.table.source(0), None, f"{message}. {HOW_TO_CONVERT}")
             paths += found[:1]
         return paths
 
@@ -231,7 +223,7 @@ class Guess:
         frame = [self.reading.fields(role) for role in ("client", "event", "function")]
         self.is_native = (
             frame in ([["process"], ["type"], ["f"]], [["process"], ["type"], []])
-            and set(self.table.words("type")) <= {"", "invoke", "ok", "fail", "info"}
+            and self.table.all_words("type") <= {"", "invoke", "ok", "fail", "info"}
             and not self._has_values_elsewhere()
         )
         if self.is_native:
@@ -249,9 +241,9 @@ class Guess:
         read = self.answered("value", self.of_kind("read"))
         has_result = any(map(vocabulary.RESULT.exactly, self.free())) or "value" not in self.table.paths
         return bool(
-            (written and "value" not in self.mapped and all(each is None for each in written))
-            or (compared and not any(isinstance(each, list | dict) for each in compared))
-            or (read and has_result and all(each is None for each in read))
+            (written and "value" not in self.mapped and is_blank(written))
+            or (compared and not any(isinstance(each, list | dict) for each in compared.distinct()))
+            or (read and has_result and is_blank(read))
         )
 
     def is_renamed(self, path: str) -> bool:
@@ -272,15 +264,14 @@ class Guess:
             self._settled[role, function] = self.reading.fields(role, function)
         return self._settled[role, function]
 
-    def value_of(self, role: str, call: GuessedCall) -> Any:
-        """Return an operation's value for a `role`, such as "result", from the first field that has one."""
-        number = call.answer if role == "result" else call.request
-        if number is None:
-            return None
-        for path in self.fields_of(role, call.function):
-            if (value := self.table.column(path)[number]) is not None:
-                return value
-        return None
+    def values_of(self, role: str, calls: Calls) -> Coded[Any]:
+        """Return each operation's value for a `role`, such as "result", from the first field that has one."""
+        look = self.answered if role == "result" else self.asked
+        parts = []
+        for function, places in calls.functions.groups():
+            fields = (look(path, calls.at(places)) for path in self.fields_of(role, function))
+            parts.append((places, first_given(fields, len(places))))
+        return Coded.merged(len(calls), parts)
 
     def is_free(self, path: str, function: str = ANY) -> bool:
         """Return whether a log's field still has no meaning in operations of the kind `function`.
@@ -306,25 +297,29 @@ class Guess:
         paths = [path for path in self.table.paths if path not in mapped and self.is_free(path, function)]
         return sorted(paths, key=hint.rank) if hint else paths
 
-    def of_kind(self, *kinds: str | None) -> list[GuessedCall]:
+    def together(self, calls: Iterable[Calls]) -> Calls:
+        every = list(calls)
+        return Calls(
+            self.frame, joined(each.requests for each in every), joined(each.answers for each in every)
+        )
+
+    def of_kind(self, *kinds: str | None) -> Calls:
         """Return the calls of all functions of some of `vocabulary.KINDS`."""
-        chosen = (calls for function, calls in self.calls.items() if vocabulary.kind_of(function) in kinds)
-        return [call for calls in chosen for call in calls]
+        return self.together(
+            calls for function, calls in self.calls.items() if vocabulary.kind_of(function) in kinds
+        )
 
-    def asked(self, path: str, calls: Iterable[GuessedCall]) -> list[Any]:
+    def asked(self, path: str, calls: Calls) -> Coded[Any]:
         """Return the value that a field has in the request of each of these operations."""
-        column = self.table.column(path)
-        return [column[call.request] for call in calls]
+        return self.table.column(path).at(calls.requests)
 
-    def answered(self, path: str, calls: Iterable[GuessedCall]) -> list[Any]:
+    def answered(self, path: str, calls: Calls) -> Coded[Any]:
         """Return a field's value in the answer to each of these operations, or None if it has no answer."""
-        column = self.table.column(path)
-        return [None if call.answer is None else column[call.answer] for call in calls]
+        return self.table.column(path).at_or_none(calls.answers)
 
-    def is_logged(self, path: str, calls: Iterable[GuessedCall]) -> bool:
+    def is_logged(self, path: str, calls: Calls) -> bool:
         """Return whether the answer to some call has a field, be it empty."""
-        records = self.table.records
-        return any(call.answer is not None and path in records[call.answer].fields for call in calls)
+        return bool(calls.answering(self.table.has(path), bool))
 
     def of_requests(self, paths: Iterable[str]) -> list[str]:
         """Return those of some fields that may belong to a request."""
@@ -335,38 +330,28 @@ class Guess:
         paths = [path for path in paths if self.has_events or vocabulary.side(path) != "request"]
         return [path for path in paths if not self.is_sealed(path)]
 
-    def words_of(self, path: str, calls: Iterable[GuessedCall]) -> Counter[str]:
+    def words_of(self, path: str, calls: Calls) -> Counter[str]:
         """Count how often each value, as text, occurs in a field of the answers to these operations."""
-        words = self.table.words(path)
-        return Counter([words[call.answer] for call in calls if call.answer is not None])
+        return self.table.words(path).at(calls.with_answer().answers).counts()
 
-    def words_of_found_values(self, path: str, calls: Iterable[GuessedCall]) -> set[str]:
-        """Return the values, as text, that a field has in those of the `calls` that read some value.
+    def words_of_found_values(self, path: str, reads: Calls) -> set[str]:
+        """Return the values, as text, that a field has in those of the `reads` that returned some value.
 
         Such reads evidently succeeded, so these are the field's words for success.
         """
-        words = self.table.words(path)
-        return {
-            words[number]
-            for call in calls
-            if vocabulary.kind_of(call.function) == "read" and self.value_of("result", call)
-            for number in (call.request, call.answer)
-            if number is not None
-        }
+        found = reads.at(self.values_of("result", reads).where(bool))
+        return set(self.table.words(path).at(found.records()).distinct())
 
     def functions_with(self, path: str, word: str | None = None) -> list[str]:
         """Return the functions whose records have a field, or have a word in it."""
-        column = self.table.column(path)
-        words = self.table.words(path) if word is not None else []
-        return [
-            function
-            for function, calls in self.calls.items()
-            if any(
-                number is not None and (column[number] is not None if word is None else words[number] == word)
-                for call in calls
-                for number in (call.request, call.answer)
-            )
-        ]
+        if word is None:
+            return [
+                name
+                for name, calls in self.calls.items()
+                if not is_blank(self.table.column(path).at(calls.records()))
+            ]
+        words = self.table.words(path)
+        return [name for name, calls in self.calls.items() if word in words.at(calls.records()).distinct()]
 
     def is_sealed(self, path: str) -> bool:
         """Return whether a field is part of a stored value, so that its name is no clue to its meaning."""

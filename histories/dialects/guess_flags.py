@@ -6,6 +6,7 @@ came. Go also writes it in the answers of operations that don't use the field.
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from . import vocabulary
@@ -15,7 +16,8 @@ from .records import is_empty
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .guess import Guess, GuessedCall
+    from .calls import Calls
+    from .guess import Guess
 
 NO, YES = ("false", "0"), ("true", "1")
 DENIALS = {"applied": "mismatch", "found": "absent", "unknown": "info"}
@@ -26,7 +28,7 @@ MIN_UNUSED = 3
 
 
 def read_flag(guess: Guess, path: str, kind: str) -> None:
-    used = set(guess.table.words(path))
+    used = guess.table.all_words(path)
     no = [word for word in NO if word in used] or [""]  # Go's `omitempty` and protobuf leave out false
     yes = [word for word in YES if word in used]
     for function, calls in guess.calls.items():
@@ -100,7 +102,7 @@ def _stated_flag(guess: Guess, path: str, kind: str, function: str) -> dict[str,
         and guess.functions_with(path) != [function]
     ):
         return {}  # Go writes false for the functions that don't use a flag
-    spells_no = any(_meaning_in_flag(word, kind) == DENIALS[kind] for word in set(guess.table.words(path)))
+    spells_no = any(_meaning_in_flag(word, kind) == DENIALS[kind] for word in guess.table.all_words(path))
     if "" in words and kind != "unknown" and not spells_no:
         if is_conditional:
             meanings[""] = DENIALS[kind]
@@ -127,14 +129,15 @@ def _meaning_in_flag(word: str, kind: str) -> str | None:
     return said if said in ("ok", "info", "error") else None
 
 
-def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Sequence[GuessedCall]) -> bool:
+def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Calls) -> bool:
     """Return whether no read that has one of the `words` in a field has found a value.
 
     An empty result is no value, and neither is the result -1, which some logs use for a missing key.
     """
-    own = guess.table.words(path)
-    marked = [call for call in calls if call.answer is not None and own[call.answer] in words]
-    results = (guess.answered(each, marked) for each in guess.reading.fields("result", calls[0].function))
+    marked = calls.answering(guess.table.words(path), words.__contains__)
+    results = (
+        guess.answered(each, marked).distinct() for each in guess.reading.fields("result", calls.functions[0])
+    )
     return all(is_empty(value) or value == -1 for values in results for value in values)
 
 
@@ -155,13 +158,13 @@ def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[
     others = [
         each for each in (*guess.reading.fields("error"), *guess.reading.fields("outcome")) if each != path
     ]
-    has_errors = any(set(guess.table.words(each)) - {""} for each in others)
-    unexplained = _unexplained(guess, path, no, others)
-    fails_silently = any(vocabulary.kind_of(call.function) in ("write", "insert") for call in unexplained)
+    has_errors = any(guess.table.all_words(each) - {""} for each in others)
+    unexplained = {each: _unexplained(guess, each, path, no, others) for each in guess.calls}
+    fails_silently = any(
+        vocabulary.kind_of(each) in ("write", "insert") for each in unexplained if unexplained[each]
+    )
     own = {"read": "absent", "cas": "mismatch", "lock": "mismatch"}.get(kind or "")
-    if own == "absent" and not _returns_nothing(
-        guess, path, no, [call for call in calls if call in unexplained] or calls
-    ):
+    if own == "absent" and not _returns_nothing(guess, path, no, unexplained[function] or calls):
         own = None
     is_never_true = guess.words_of(path, calls).keys() <= {"", *no}
     if is_unused and (
@@ -172,7 +175,7 @@ def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[
         return dict.fromkeys(no, own)
     if own is None and kind != "read" and vocabulary.COMMITTED.fits(path):
         own = "fail"
-    is_open = (own == "fail" or not fails_silently) and any(call.function == function for call in unexplained)
+    is_open = (own == "fail" or not fails_silently) and unexplained[function]
     if own and is_open and not guess.stated_meaning(path, no[0], function):
         name = guess.table.short_name(path)
         spelling = f"{function}:{name}:{no[0]}"
@@ -183,20 +186,16 @@ def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[
     return dict.fromkeys(no, "error")
 
 
-def _unexplained(guess: Guess, path: str, no: Sequence[str], others: Sequence[str]) -> set[GuessedCall]:
-    """Return the finished operations with false in the field `path`, but no failure in the `others`."""
-    words = guess.table.words(path)
-    reading = guess.reading
-    return {
-        call
-        for calls in guess.calls.values()
-        for call in calls
-        if call.answer is not None and words[call.answer] in no and call.end < float("inf")
-        if all(
-            reading.meaning(each, guess.table.words(each)[call.answer], call.function) in (None, "ok")
-            for each in others
-        )
-    }
+def _unexplained(guess: Guess, function: str, path: str, no: Sequence[str], others: Sequence[str]) -> Calls:
+    """Return a function's finished calls with false in the field `path`, but no failure in the `others`."""
+    calls = guess.calls[function].answering(guess.table.words(path), no.__contains__).ended()
+    for other in others:
+        calls = calls.answering(guess.table.words(other), partial(_is_no_failure, guess, other, function))
+    return calls
+
+
+def _is_no_failure(guess: Guess, path: str, function: str, word: str) -> bool:
+    return guess.reading.meaning(path, word, function) in (None, "ok")
 
 
 def read_count(guess: Guess, path: str) -> None:
@@ -204,7 +203,7 @@ def read_count(guess: Guess, path: str) -> None:
 
     For a plain write it is not interpreted, since a write may change no row if its value is there already.
     """
-    if not set(guess.table.words(path)) <= {"", *NO, *YES} or not guess.known_functions:
+    if not guess.table.all_words(path) <= {"", *NO, *YES} or not guess.known_functions:
         return
     for function, calls in guess.calls.items():
         words = guess.words_of(path, calls)

@@ -7,18 +7,19 @@ with. The name of the node looks like that too in a split brain.
 from __future__ import annotations
 
 from collections import defaultdict
-from itertools import chain
 from typing import TYPE_CHECKING, Any
 
+from ..coded import Coded, together
 from . import vocabulary
 from .reading import Alternative, Choice, Question
 from .records import are_flags, tokens
 from .vocabulary import BOOKKEEPING, KEY, KEY_SPACE, LIKE_KEY, WRITES
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Iterator, Sequence
 
-    from .guess import Guess, GuessedCall
+    from .calls import Calls
+    from .guess import Guess
 
 MIN_AGREEMENT = 0.9
 """The share of reads that must be consistent with a field being a key, for that to count as likely.
@@ -66,7 +67,7 @@ def _is_named_like_key(guess: Guess, path: str) -> bool:
     *_, noun = ["", *(part for part in vocabulary.parts(vocabulary.last_name(path)) if part not in SUFFIXES)]
     if vocabulary.DATABASE.fits(path) and noun != "key":
         return False
-    if noun in ("url", "uri") and any("://" in word for word in guess.table.words(path)):
+    if noun in ("url", "uri") and any("://" in word for word in guess.table.all_words(path)):
         return False
     if LIKE_KEY.exactly(path):
         return not has_key and not _numbers_operations(guess, path)
@@ -78,7 +79,7 @@ def _numbers_operations(guess: Guess, path: str) -> bool:
     clients = guess.table.first_of(guess.reading.fields("client"))
     column = guess.table.column(path)
     latest: dict[str, int] = {}
-    for call in sorted(chain.from_iterable(guess.calls.values()), key=lambda call: call.start):
+    for call in sorted(guess.together(guess.calls.values()), key=lambda call: call.start):
         client = str(clients[call.request])
         number = column[call.request]
         if type(number) is not int or number <= latest.get(client, -1):
@@ -87,14 +88,14 @@ def _numbers_operations(guess: Guess, path: str) -> bool:
     return True
 
 
-def _changes_with_every_write(guess: Guess, path: str, writes: Sequence[GuessedCall]) -> bool:
+def _changes_with_every_write(guess: Guess, path: str, writes: Calls) -> bool:
     """Return whether a field would give each write a key of its own, so that no read could be stale."""
     keys = guess.reading.fields("key")
     values = guess.asked(path, writes)
     if not keys and len(writes) <= 2 and all(type(each) is str for each in values):
         return False  # the least example of a log with two keys
-    columns = [guess.table.words(each) for each in (*keys, path)]
-    return len({tuple(words[call.request] for words in columns) for call in writes}) == len(writes)
+    columns = [guess.table.words(each).at(writes.requests) for each in (*keys, path)]
+    return len(set(together(*columns).distinct())) == len(writes)
 
 
 def _whether_it_is_a_key(
@@ -109,14 +110,15 @@ def _whether_it_is_a_key(
     return Question(path, Choice(ignored=(name,)), (alternative,))
 
 
-def _may_be_key_despite_its_name(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> bool:
+def _may_be_key_despite_its_name(guess: Guess, path: str, reads: Calls) -> bool:
     """Return whether a field with a name such as `peer` or `host` may be the key, and not a server.
 
     It may if the log has no other key, and reads have several values in it that don't look like nodes.
     """
     if guess.is_native or guess.reading.fields("key") or not vocabulary.NODE_OR_KEY.exactly(path):
         return False
-    read = {guess.table.words(path)[call.request] for call in reads if guess.value_of("result", call)}
+    found = reads.at(guess.values_of("result", reads).where(bool))
+    read = set(guess.table.words(path).at(found.requests).distinct())
     return len(read) > 1 and not any(map(vocabulary.ADDRESS.fullmatch, read))
 
 
@@ -131,17 +133,17 @@ def _whether_it_is_no_key(guess: Guess, path: str, others: Sequence[str]) -> Que
     return Question(path, Choice(fields=(("key", option),)), (alternative,))
 
 
-def _may_be_key(guess: Guess, path: str, reads: Sequence[GuessedCall], writes: Sequence[GuessedCall]) -> bool:
+def _may_be_key(guess: Guess, path: str, reads: Calls, writes: Calls) -> bool:
     if guess.table.is_opened(path) or (BOOKKEEPING.fits(path) and not LIKE_KEY.fits(path)):
         return False
-    read = guess.asked(path, reads)
-    written = guess.asked(path, writes)
+    read = guess.asked(path, reads).distinct()
+    written = guess.asked(path, writes).distinct()
     is_version = not VERSIONS.isdisjoint(vocabulary.parts(path)) or vocabulary.REVISION.exactly(path)
     if is_version or not all(type(each) in (str, int) for each in (*read, *written)):
         return False
     if are_flags((*read, *written)) and not KEY.fits(path):
         return False
-    if written == [guess.value_of("argument", call) for call in writes] and not KEY.fits(path):
+    if guess.asked(path, writes) == guess.values_of("argument", writes) and not KEY.fits(path):
         return False  # a copy of the value agrees with every read
     different = {*read, *written}
     is_address = all(vocabulary.ADDRESS.fullmatch(str(each)) for each in different)
@@ -152,27 +154,28 @@ def _may_be_key(guess: Guess, path: str, reads: Sequence[GuessedCall], writes: S
     return len(different) > 1 and not set(read).isdisjoint(written) and not is_other
 
 
-def _agreement(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> list[bool]:
+def _agreement(guess: Guess, path: str, reads: Calls) -> list[bool]:
     """Return for each value that was read whether a write of it had the same value in the field `path`.
 
     If so throughout, the field behaves like a part of the key.
     """
-    reading = guess.reading
-    column = guess.table.column(path)
-    keys = list(zip(*map(guess.table.words, reading.fields("key")), strict=True)) or [()] * len(column)
+    keys = together(Coded.same("", len(guess.table)), *map(guess.table.words, guess.reading.fields("key")))
     places: dict[Any, set[Any]] = defaultdict(set)
-    for call in guess.of_kind(*WRITES):
-        for value in _values_of(guess, "argument", call):
-            places[keys[call.request], value].add(column[call.request])
-    return [
-        column[call.request] in found
-        for call in reads
-        for value in _values_of(guess, "result", call)
-        if (found := places.get((keys[call.request], value)))
-    ]
+    for key, value, cell in _values_of(guess, "argument", guess.of_kind(*WRITES), keys, path):
+        places[key, value].add(cell)
+    returned = _values_of(guess, "result", reads, keys, path)
+    return [cell in found for key, value, cell in returned if (found := places.get((key, value)))]
 
 
-def _values_of(guess: Guess, role: str, call: GuessedCall) -> Collection[Any]:
-    number = call.answer if role == "result" else call.request
-    paths = guess.fields_of(role, call.function)
-    return () if number is None else tokens(guess.table.column(path)[number] for path in paths)
+def _values_of(
+    guess: Guess, role: str, calls: Calls, keys: Coded[Any], path: str
+) -> Iterator[tuple[Any, Any, Any]]:
+    """Yield each value with a `role` in some calls, between the call's key and its cell in `path`."""
+    look = guess.answered if role == "result" else guess.asked
+    for function, places in calls.functions.groups():
+        own = calls.at(places)
+        if fields := [look(each, own) for each in guess.fields_of(role, function)]:
+            rows = zip(
+                keys.at(own.requests), together(*fields).map(tokens), guess.asked(path, own), strict=True
+            )
+            yield from ((key, value, cell) for key, values, cell in rows for value in values)

@@ -14,17 +14,18 @@ which it is.
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import TYPE_CHECKING
 
+from ..coded import together
 from . import vocabulary
 from .guess_flags import NO, YES, read_count, read_flag
 from .guess_results import written_values
 from .reading import ANY, SKIP, Alternative, Choice, Question
-from .records import is_empty, token
+from .records import is_blank, is_empty, token
 from .vocabulary import COUNT, ERROR, FLAGS, STATUS
 
 if TYPE_CHECKING:
+    from collections import Counter
     from collections.abc import Iterator, Mapping, Sequence
 
     from .guess import Guess
@@ -79,7 +80,7 @@ def _unused(guess: Guess) -> list[str]:
 def _reports(guess: Guess, path: str) -> bool:
     """Return whether a field has a value in the answer to some kind of operation for which it has no role."""
     calls = (calls for function, calls in guess.calls.items() if guess.is_free(path, function))
-    return any(each is not None for function_calls in calls for each in guess.answered(path, function_calls))
+    return not all(is_blank(guess.answered(path, function_calls)) for function_calls in calls)
 
 
 def _flags(guess: Guess) -> dict[str, str]:
@@ -97,7 +98,7 @@ def _flags(guess: Guess) -> dict[str, str]:
 
 
 def _is_flag(guess: Guess, path: str) -> bool:
-    return set(guess.table.words(path)) <= {"", *NO, *YES}
+    return guess.table.all_words(path) <= {"", *NO, *YES}
 
 
 def _is_only_asked(guess: Guess, path: str) -> bool:
@@ -108,7 +109,7 @@ def _errors(guess: Guess, flags: dict[str, str]) -> list[str]:
     def is_error(path: str) -> bool:
         if not ERROR.fits(path) and (guess.table.is_opened(path) or STATUS.fits(path)):
             return False
-        words = Counter(guess.table.words(path))
+        words = guess.table.words(path).counts()
         if ERROR.fits(path):
             is_about_retries = vocabulary.OF_RETRIES.fits(path) or COUNT.fits(path)
             return not is_about_retries and (path != "reason" or words[""] > 0 or len(words) > 1)
@@ -126,7 +127,7 @@ def _statuses(guess: Guess, flags: dict[str, str]) -> list[str]:
         if guess.table.holds_only_objects(path) or guess.is_sealed(path) or _is_only_asked(guess, path):
             return False
         is_named = STATUS.exactly(path) or vocabulary.RESULT.exactly(path)
-        words = Counter(filter(None, guess.table.words(path))) if is_named else guess.table.few_words(path)
+        words = _filled_words(guess, path) if is_named else guess.table.few_words(path)
         if not words:
             return False
         meanings = {word: vocabulary.meaning_of_status(word) for word in words}
@@ -151,8 +152,14 @@ def _statuses(guess: Guess, flags: dict[str, str]) -> list[str]:
     return list(dict.fromkeys([*stated, *found]))
 
 
+def _filled_words(guess: Guess, path: str) -> Counter[str]:
+    counts = guess.table.words(path).counts()
+    del counts[""]
+    return counts
+
+
 def _read_statuses(guess: Guess, path: str) -> None:
-    counts = Counter(filter(None, guess.table.words(path)))
+    counts = _filled_words(guess, path)
     known = {word: guess.reading.meaning(path, word) or _status(guess, path, word) for word in counts}
     for word in [word for word, meaning in known.items() if meaning is None]:
         is_no_response = word in ("0", "-1") and "200" in counts  # as HTTP clients log it
@@ -180,16 +187,10 @@ def _ask_whether_compared(guess: Guess, path: str, word: str) -> None:
 
 def _marks_values(guess: Guess, path: str, word: str) -> bool:
     """Return whether a field has this `word` only in the answers to reads, all of which returned a value."""
-    words = guess.table.words(path)
-    marked = [
-        call
-        for calls in guess.calls.values()
-        for call in calls
-        if call.answer is not None and words[call.answer] == word
-    ]
-    if not marked or any(vocabulary.kind_of(call.function) != "read" for call in marked):
+    marked = guess.together(guess.calls.values()).answering(guess.table.words(path), word.__eq__)
+    if not marked or any(vocabulary.kind_of(function) != "read" for function in marked.functions.distinct()):
         return False
-    results = guess.reading.fields("result", marked[0].function)
+    results = guess.reading.fields("result", marked.functions[0])
     return any(not any(map(is_empty, guess.answered(each, marked))) for each in results)
 
 
@@ -246,11 +247,11 @@ def _enter_by_function(guess: Guess, path: str, words: Sequence[str]) -> None:
 
 
 def _read_errors(guess: Guess, path: str) -> None:
-    words = list(dict.fromkeys(filter(None, guess.table.words(path))))
+    words = list(_filled_words(guess, path))
     known = {word: vocabulary.meaning_of_error(word) for word in words}
     # Jepsen's clients choose between ok, fail and info themselves. A word such as "end" says less.
     is_told = any(
-        set(guess.table.words(event)) <= {"", "invoke", "ok", "fail", "info"}
+        guess.table.all_words(event) <= {"", "invoke", "ok", "fail", "info"}
         for event in guess.reading.fields("event")
     )
     for word, meaning in known.items():
@@ -278,7 +279,7 @@ def _read_results(guess: Guess) -> list[str]:
         for function, calls in guess.calls.items():
             if guess.reading.role(path, function) not in ANSWERS:
                 continue
-            texts = {each for each in guess.answered(path, calls) if type(each) is str and each}
+            texts = {each for each in guess.answered(path, calls).distinct() if type(each) is str and each}
             if guess.table.is_enum(path) and vocabulary.kind_of(function) != "read":
                 texts = guess.words_of(path, calls).keys() - {""}
             known = {word: guess.stated_meaning(path, word, function) or _result_word(word) for word in texts}
@@ -345,7 +346,9 @@ def _read_flags_of_comparisons(guess: Guess) -> None:
                 errors = sorted(words - {*NO, *YES})
                 if errors and (len(errors) == len(words) or not all(word[0].isalpha() for word in errors)):
                     continue
-                spelled = {token(each) for each in guess.answered(path, calls) if type(each) in (str, int)}
+                spelled = {
+                    token(each) for each in guess.answered(path, calls).distinct() if type(each) in (str, int)
+                }
                 if not spelled or spelled.isdisjoint(written_values(guess)):
                     for word in sorted(words.difference(errors)):
                         guess.mean(path, word, "mismatch" if word in NO else "ok", function)
@@ -456,18 +459,16 @@ def _distrust(guess: Guess, path: str) -> None:
         failures = {
             word for word in reading.outcomes[path] if reading.meaning(path, word, function) in NO_OUTCOME
         }
-        marked = [call for call in calls if call.answer is not None and words[call.answer] in failures]
-        answered = sum(call.answer is not None for call in calls)
-        for call in marked:
-            value = guess.value_of("result", call)
-            if not is_empty(value) and call.answer is not None:
+        marked = calls.answering(words, failures.__contains__)
+        are_all = len(marked) == len(calls.with_answer())
+        for word, value in together(words.at(marked.answers), guess.values_of("result", marked)).distinct():
+            if not is_empty(value):
                 written = written_values(guess) if written is None else written
-                word = words[call.answer]
                 if guess.stated_meaning(path, word, function):
                     continue
                 if token(value) in written:
                     suspects[word] = function
-                elif word in ("", *NO) and len(marked) == answered:
+                elif word in ("", *NO) and are_all:
                     of_all_reads[word] = function
     is_named = any(hint.exactly(path) for hint in (ERROR, STATUS, *FLAGS.values())) or path in reading.fields(
         "event"

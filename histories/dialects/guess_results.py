@@ -5,17 +5,19 @@ from __future__ import annotations
 from enum import IntEnum, auto
 from typing import TYPE_CHECKING, Any
 
+from ..columns import counting
 from . import vocabulary
 from .guess import Contest
 from .guess_arguments import is_envelope, value_fields
 from .guess_flags import NO, YES
-from .records import are_flags, tokens
+from .records import are_flags, is_blank, tokens
 from .vocabulary import BOOKKEEPING, LIKE_KEY, OBSERVED, PREDICTED, RESULT, WRITES
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from .guess import Guess, GuessedCall
+    from .calls import Calls
+    from .guess import Guess
 
 SAMPLED_WRITES = 50
 OFTEN_EMPTY = (
@@ -36,7 +38,7 @@ def written_values(guess: Guess) -> set[Any]:
     }
 
 
-def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> list[str]:
+def result_fields(guess: Guess, function: str, calls: Calls) -> list[str]:
     """Guess which field holds the result of one kind of operation. Return it in a list, or [].
 
     If one field holds both the argument and the result, it gets its role here, and is not returned.
@@ -69,7 +71,7 @@ def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
     return chosen
 
 
-def _shared_with_cas(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> list[str]:
+def _shared_with_cas(guess: Guess, function: str, calls: Calls) -> list[str]:
     """Return the fields named in `--map applied` in which reads have other values than booleans.
 
     That option says nothing about reads, so such a field may still be their result.
@@ -82,12 +84,12 @@ def _shared_with_cas(guess: Guess, function: str, calls: Sequence[GuessedCall]) 
     ]
 
 
-def _holds_flags(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:
+def _holds_flags(guess: Guess, path: str, calls: Calls) -> bool:
     return are_flags(guess.answered(path, calls))
 
 
-def _tells_match(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:
-    words = (each for each in guess.answered(path, calls) if type(each) is str)
+def _tells_match(guess: Guess, path: str, calls: Calls) -> bool:
+    words = (each for each in guess.answered(path, calls).distinct() if type(each) is str)
     return _holds_flags(guess, path, calls) or any(map(vocabulary.meaning_of_status, words))
 
 
@@ -99,28 +101,24 @@ def _is_result(guess: Guess, path: str, function: str) -> bool:
     """
     kind = vocabulary.kind_of(function)
     calls = guess.calls[function]
-    values = [each for each in guess.answered(path, calls) if each is not None]
+    values = [each for each in guess.answered(path, calls).distinct() if each is not None]
     if kind in ("write", "cas") and all(each in ("", 0) and each is not False for each in values):
         return False
-    arguments = (
-        each
-        for argument in guess.reading.fields("argument", function)
-        for each in guess.asked(argument, calls)
-    )
+    arguments = (guess.asked(argument, calls) for argument in guess.reading.fields("argument", function))
     is_report = kind in (*WRITES, "lock") and all(type(each) is dict for each in values)
     return bool(values) and not (
-        is_report and guess.known_functions and dict not in set(map(type, arguments))
+        is_report and guess.known_functions and not any(dict in each.kinds for each in arguments)
     )
 
 
-def _is_value_of_answer(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:
+def _is_value_of_answer(guess: Guess, path: str, calls: Calls) -> bool:
     """Return whether a field inside an answer is named like its value. Rust wraps that in `Ok` and `Some`."""
     name = vocabulary.last_name(path)
     is_variant = name in ("Ok", "Some") and not any(
         each.rpartition(".")[0] == path.rpartition(".")[0] and RESULT.fits(each) for each in guess.table.paths
     )
     is_named = vocabulary.plain(name) in ("value", "val", "result", "output")
-    return is_named or (is_variant and any(each is not None for each in guess.answered(path, calls)))
+    return is_named or (is_variant and not is_blank(guess.answered(path, calls)))
 
 
 class _Rank(IntEnum):
@@ -135,7 +133,7 @@ class _Rank(IntEnum):
 
 def _ranked(
     guess: Guess,
-    calls: Sequence[GuessedCall],
+    calls: Calls,
     named: Sequence[str],
     shared: Sequence[str],
     free: Sequence[str],
@@ -144,15 +142,16 @@ def _ranked(
 
     The rank follows from the field's name, and from what writes have in it.
     """
-    writes = guess.of_kind(*WRITES)[:SAMPLED_WRITES]
+    writes = guess.of_kind(*WRITES)
+    writes = writes.at(counting(min(len(writes), SAMPLED_WRITES)))
 
     def rank(path: str) -> _Rank | None:
         if any(guess.reading.role(path, call.function) in ("argument", "value") for call in writes):
             return _Rank.VALUE
         is_other = any(hint.fits(path) for hint in (BOOKKEEPING, vocabulary.ERROR, LIKE_KEY))
         if writes_have(guess, path) and not RESULT.fits(path):
-            echoes = zip(guess.answered(path, writes), writes, strict=True)
-            is_other = any(echo not in (None, guess.value_of("argument", call)) for echo, call in echoes)
+            echoes = zip(guess.answered(path, writes), guess.values_of("argument", writes), strict=True)
+            is_other = any(echo not in (None, argument) for echo, argument in echoes)
         if is_other or vocabulary.is_harmless(path) or _holds_flags(guess, path, calls):
             return None
         if PREDICTED.fits(path):
@@ -220,12 +219,12 @@ def _are_statuses(found: set[Any], written: set[Any]) -> bool:
 
 
 def _may_be_lost_result(
-    guess: Guess, path: str, calls: Sequence[GuessedCall], ranks: Mapping[str, _Rank], chosen: str
+    guess: Guess, path: str, calls: Calls, ranks: Mapping[str, _Rank], chosen: str
 ) -> bool:
     """Return whether a field that reads leave empty may be their result, in place of the chosen one."""
     if not guess.is_logged(path, calls) or _holds_flags(guess, path, calls):
         return False
-    is_unused = not any(guess.table.column(path))
+    is_unused = not any(guess.table.column(path).distinct())
     if ranks[chosen] == _Rank.RESULT:
         return ranks[path] == _Rank.RESULT and is_unused
     if ranks[path] <= _Rank.VALUE:

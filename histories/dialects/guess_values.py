@@ -22,13 +22,14 @@ from .guess_arguments import (
 from .guess_keys import guess_key
 from .guess_results import result_fields, writes_have
 from .reading import ANY, PUT_IF_ABSENT, VERSIONED_PUT, Alternative, Choice, Question
-from .records import is_empty, token, tokens
+from .records import is_blank, is_empty, token, tokens
 from .vocabulary import EXPECTED, KEY, NEW, RESULT, WRITES
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .guess import Guess, GuessedCall
+    from .calls import Calls
+    from .guess import Guess
 
 
 def guess_values(guess: Guess) -> None:
@@ -58,9 +59,11 @@ def _name_codes(guess: Guess) -> None:
     named = _codes_by_data(guess, codes) if guess.known_functions else {}
     if len(named) == len(codes) == len(set(named.values())):
         guess.reading.functions.update(named)
+        functions = guess.frame.functions.classify(lambda function: named.get(function, function))
+        guess.frame = guess.frame._replace(functions=functions)
         for code, function in named.items():
-            calls = [call._replace(function=function) for call in guess.calls.pop(code)]
-            guess.calls.setdefault(function, []).extend(calls)
+            renamed = guess.calls.pop(code)
+            guess.calls[function] = guess.together(filter(None, [guess.calls.get(function), renamed]))
         pairs = tuple(sorted(named.items()))
         words = " and ".join(f"{code} is meant to be {vocabulary.with_article(name)}" for code, name in pairs)
         unnamed = Choice(words=tuple((code, "NAME") for code, _ in pairs))
@@ -70,7 +73,7 @@ def _name_codes(guess: Guess) -> None:
         return
     example = ",".join(f"{code}={named.get(code, 'NAME')}" for code in sorted(codes))
     problem = f"the operation's name is the number {codes[0]}: name the numbers, as in --rename {example}"
-    guess.problems.append((guess.calls[codes[0]][0].request, problem))
+    guess.problems.append((guess.calls[codes[0]].requests[0], problem))
 
 
 def _codes_by_data(guess: Guess, codes: Sequence[str]) -> dict[str, str]:
@@ -117,9 +120,7 @@ def _guess_conditions(guess: Guess) -> None:
     versions = list(filter(vocabulary.VERSION.exactly, guess.free()))
     has_only_puts = len(guess.of_kind("read", "write")) == sum(map(len, guess.calls.values()))
     expected = [path for path in versions if vocabulary.side(path) == "request" or guess.has_events]
-    is_asked = any(
-        each is not None for path in expected for each in guess.asked(path, guess.of_kind("write"))
-    )
+    is_asked = not all(is_blank(guess.asked(path, guess.of_kind("write"))) for path in expected)
     if is_asked and has_only_puts and VERSIONED_PUT in guess.known_functions:
         name = guess.table.short_name(expected[0])
         guess.remarks.append(f"the field {name} of a put was read as the version that the key must have")
@@ -149,7 +150,7 @@ def _name_what_is_missing(guess: Guess) -> None:
             problem = problem if _has_unread_answers(guess, calls) else ""
         else:
             continue
-        guess.problems += [(calls[0].request, problem)] if problem else []
+        guess.problems += [(calls.requests[0], problem)] if problem else []
 
 
 def _reads_lists(guess: Guess) -> bool:
@@ -157,7 +158,7 @@ def _reads_lists(guess: Guess) -> bool:
 
     It matters because an addition to a counter may have no argument.
     """
-    results = (guess.value_of("result", read) for read in guess.of_kind("read"))
+    results = guess.values_of("result", guess.of_kind("read")).distinct()
     return bool(guess.known_functions) and any(
         isinstance(result, list) and result and not isinstance(result[0], list | dict) for result in results
     )
@@ -166,7 +167,9 @@ def _reads_lists(guess: Guess) -> bool:
 def _lacks_expected(guess: Guess, function: str) -> bool:
     paths = guess.reading.fields("argument", function)
     calls = guess.calls[function]
-    is_pair = any(isinstance(each, list | dict) for path in paths for each in guess.asked(path, calls))
+    is_pair = any(
+        isinstance(each, list | dict) for path in paths for each in guess.asked(path, calls).distinct()
+    )
     others = [path for path in may_be_arguments(guess, function) if tokens(guess.asked(path, calls))]
     return (
         bool(guess.known_functions and others)
@@ -175,7 +178,7 @@ def _lacks_expected(guess: Guess, function: str) -> bool:
     )
 
 
-def _has_unread_answers(guess: Guess, calls: Sequence[GuessedCall]) -> bool:
+def _has_unread_answers(guess: Guess, calls: Calls) -> bool:
     """Return whether reads have a field that writes lack, and that may be their result."""
     free = [path for path in guess.of_answers(guess.free()) if not vocabulary.ERROR.fits(path)]
     return any(tokens(guess.answered(path, calls)) and not writes_have(guess, path) for path in free)

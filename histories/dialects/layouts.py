@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from ..answers import TRANSFER
 from ..unread import Field
 from . import vocabulary
 from .reading import ANY, ROLES
-from .records import FLAG_WORDS
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from .reading import Reading
-    from .records import LogRecord, Table
+    from .records import Table
 
 
 class Layout(NamedTuple):
@@ -30,30 +29,6 @@ class Layout(NamedTuple):
     request: str | None
     answer: str | None
     """The objects that a user's model gets whole, because they hold more than a value."""
-
-
-def object_in(record: LogRecord, path: str | None) -> Any:
-    value = None if path is None else record.fields.get(path)
-    return value if isinstance(value, dict) else None
-
-
-def unread_in(record: LogRecord, layout: Layout, part: str) -> dict[Field, Any]:
-    """Return the fields of a record that have no role, with their values, to keep with the operation.
-
-    Unless `part` is "entry", the record's top-level fields count as belonging to the request.
-    """
-    fields = record.fields
-    unread = {}
-    for field in layout.unread:
-        value = fields.get(field.name)
-        is_opened = type(value) is dict and field.name in layout.opened
-        if value is not None and (value or field.name not in layout.shared) and not is_opened:
-            flag = (
-                FLAG_WORDS.get(value.lower()) if type(value) is str and record.spellings is not None else None
-            )
-            located = field if field.part != "entry" or part == "entry" else Field("request", field.name)
-            unread[located] = value if flag is None else flag == "true"
-    return unread
 
 
 def layout_of(table: Table, reading: Reading, function: str) -> Layout:

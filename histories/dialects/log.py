@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from copy import copy
 from dataclasses import replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from ..builder import EXAMPLE_ENTRY, HistoryBuilder
-from ..builder_fast_path import Successes
+from ..builder import EXAMPLE_ENTRY
 from ..errors import HOW_TO_CONVERT, HistoryError, NoHistoryError
 from ..history import NEVER, NO_TIME, OK, STATUSES
 from ..time_order import by_time
+from .details import Origins, UnreadFields, Wholes
+from .drafting import drafted
+from .filling import Filling
 from .guess import Guess
 from .guess_frame import guess_frame
 from .guess_outcomes import guess_outcomes
@@ -19,10 +22,11 @@ from .leftovers import ask_about_leftovers, ask_about_results
 from .log_levels import read_calm_levels_as_success
 from .missing_fields import ask_about_missing_fields
 from .reading import ANY
-from .records import LogRecord, Table
+from .replaced import make_checkable
 from .rivals import ask_about_rivals
 from .skipped import ask_about_skipped
 from .stated import account_for_stated
+from .timeline import TIME_ROLES
 from .translation import Translation
 from .unused_options import unused_options
 from .vocabulary import kind_of
@@ -34,6 +38,7 @@ if TYPE_CHECKING:
     from ..keys import Keyed
     from ..readers.names import Names
     from .reading import Alternative, Choice, Question
+    from .records import Table
 
 
 class Log:
@@ -75,8 +80,7 @@ class Log:
         self.questions = self._still_open(guess.questions)
         self.functions = list(guess.calls)
         self.is_native = guess.is_native
-        self.records_by_process: dict[int, list[list[int]]] = {}
-        """By process, the numbers of each operation's records. It is set when the history is made."""
+        self._origins: Origins | None = None
         if names or names.ignored:
             account_for_stated(guess)
 
@@ -102,6 +106,11 @@ class Log:
         known = self._guess.known_functions
         return [each for each in self.functions if known and each and each not in known and not kind_of(each)]
 
+    @cached_property
+    def records_by_process(self) -> dict[int, list[list[int]]]:
+        """By process, the numbers of each operation's records. Ask for it only once the history is made."""
+        return {} if self._origins is None else self._origins.by_process()
+
     def __repr__(self) -> str:
         return f"Log({self.source!r}, {self.reading!r})"
 
@@ -115,7 +124,7 @@ class Log:
         by_function = {}
         for function, calls in guess.calls.items():
             values: list[Any] = []
-            for value in (*guess.answered(path, calls), *guess.asked(path, calls)):
+            for value in (*guess.answered(path, calls).distinct(), *guess.asked(path, calls).distinct()):
                 if len(values) < most and value is not None and value not in values:
                     values.append(value)
             if values:
@@ -137,7 +146,7 @@ class Log:
         return list(unused_options(self._guess))
 
     def has_dates(self, path: str) -> bool:
-        return any(isinstance(each, str | dict) and each for each in self.table.column(path))
+        return any(isinstance(each, str | dict) and each for each in self.table.column(path).distinct())
 
     def choosing(self, choice: Choice) -> Log:
         """Return this log interpreted anew, with the options of `choice` added to the user's."""
@@ -158,36 +167,43 @@ class Log:
     def history(self) -> History:
         """Return the history. Raises `HistoryError` if the reading is incomplete, or doesn't fit."""
         self._refuse_problems()
-        translation = Translation(self.table, self.reading, self._data_types, is_log=self.format == "log")
-        builder = HistoryBuilder(self.source)
-        for entries in translation.entries():
-            if isinstance(entries, Successes):
-                builder.add_successes(entries)
-            else:
-                builder.add(*entries)
-        history = translation.times.filled_in(builder.finish(self._keyed, self._notes, self._data_types))
-        self.records_by_process = translation.records_by_process
-        has_lines = (
-            len({record.source for record in self.table.records}) == 1
-        )  # of several files they are ambiguous
-        history = replace(
+        history = self._in_order_of_entries()
+        sorts = not self.reading.fields("event") or (history.lines is None and NO_TIME not in history.time)
+        return by_time(history) if sorts else history
+
+    def _in_order_of_entries(self) -> History:
+        table = self.table
+        translation = Translation(table, self.reading, self._data_types, is_log=self.format == "log")
+        timeline = translation.timeline
+        completions = list(translation.completions())
+        written = drafted(self.source, timeline, list(translation.invocations()), completions)
+        remarks = [*translation.remarks, *make_checkable(written, completions, translation.layouts)]
+        self._origins = origins = Origins(timeline, written)
+        if any(layout.unread for layout in translation.layouts.values()):
+            sides = {} if translation.is_whole else {"request": origins.requests}
+            fields = UnreadFields(
+                table, translation.functions, translation.layouts, sides | {"entry": origins.answers}
+            )
+            written.builder.draft.unread = fields.by_index(written.builder.draft)
+        wholes = Wholes(table, origins, written, completions)
+        history = written.builder.finish(self._keyed, self._notes, self._data_types, wholes.keep)
+        stamps = [path for role in TIME_ROLES for path in self.reading.fields(role)]
+        return replace(
             history,
-            notes=(*history.notes, *self._guess.remarks, *translation.remarks),
-            clients=translation.clients.names,
+            notes=(*history.notes, *self._guess.remarks, *remarks, *translation.last_remarks()),
+            clients=translation.clients,
             by_line=translation.by_line,
-            lines=history.lines if has_lines else None,
+            lines=history.lines if len(table.sources) == 1 else None,  # of several files they are ambiguous
             format=self.format,
-            has_nanoseconds=translation.has_units,
+            has_nanoseconds=bool(stamps) and all(path in self.reading.units for path in stamps),
             log=self,
         )
-        sorts = translation.is_whole or (not has_lines and NO_TIME not in history.time)
-        return by_time(history) if sorts else history
 
     def _refuse_problems(self) -> None:
         """Name all that keeps the log from being read, at once."""
         guess = self._guess
         if guess.problems:
-            record = self.table.records[min(number for number, _ in guess.problems)]
+            record = self.table.record(min(number for number, _ in guess.problems))
             problems = "; ".join(dict.fromkeys(words for _, words in guess.problems))
             more = "--show-reading prints what was understood" if guess.calls else EXAMPLE_ENTRY
             # Many other files, such as a package manifest, have a field with one of our names.
@@ -222,9 +238,8 @@ def table_of(history: History) -> Table:
             completion |= {field.name: value for field, value in unread if field.part == "entry"}
             entries[written.complete[index]] = completion
     lines = history.lines
-    return Table(
-        [
-            LogRecord.from_entry(history.source, at + 1 if lines is None else lines[at], entries[at])
-            for at in sorted(entries)
-        ]
+    filling = Filling()
+    filling.add_entries(
+        history.source, ((at + 1 if lines is None else lines[at], entries[at]) for at in sorted(entries))
     )
+    return filling.table()

@@ -6,8 +6,7 @@ That can only remove a violation: a pass is not withheld for it.
 
 This is one step in guessing the reading of a foreign log: what its fields mean. `Guess` holds the log's
 `table` and the reading so far. A field is named by its `path`, and `table.words(path)` is its value in each
-record, as text. A `GuessedCall` is one operation, whose `answer` is the number of the record that completes
-it.
+record, as text. `Calls` are operations, whose `answers` are the numbers of the records that complete them.
 
 A `Question` has what the reading assumes, here that the level is ignored, and the alternatives. Each alarming
 level gets two: that its operations did not happen ("fail"), and that they may have ("info").
@@ -16,7 +15,8 @@ level gets two: that its operations did not happen ("fail"), and that they may h
 from __future__ import annotations
 
 import re
-from collections import Counter
+from functools import partial
+from operator import not_
 from typing import TYPE_CHECKING
 
 from . import vocabulary
@@ -24,15 +24,17 @@ from .questions import alternative_for, ignoring
 from .reading import ANY, Question
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping
 
-    from .guess import Guess, GuessedCall
+    from ..coded import Coded
+    from .calls import Calls
+    from .guess import Guess
 
 NAMES = frozenset({"level", "severity"})
 ALARMING = re.compile(r"(?i)warn|err|fail|fatal|crit|severe|panic|alert|emerg|exception|^[ewf]$")
 
 
-def questions_about_levels(guess: Guess, answered: Mapping[str, Sequence[GuessedCall]]) -> Iterator[Question]:
+def questions_about_levels(guess: Guess, answered: Mapping[str, Calls]) -> Iterator[Question]:
     """Yield a question for each log-level field in which some operations have a level such as ERROR.
 
     It asks whether those operations failed.
@@ -57,7 +59,7 @@ def read_calm_levels_as_success(guess: Guess) -> None:
     """
     for path in filter(_is_level, list(guess.reading.outcomes)):
         usual = _usual(guess.table.words(path))
-        for word in set(guess.table.words(path)) - {""}:
+        for word in guess.table.all_words(path) - {""}:
             is_stated = word in guess.stated_reading.outcomes.get(path, {}) or any(
                 guess.stated_meaning(path, word, function) for function in guess.calls
             )
@@ -70,8 +72,8 @@ def _is_level(path: str) -> bool:
     return vocabulary.is_harmless(path) and not NAMES.isdisjoint(vocabulary.parts(path))
 
 
-def _usual(words: Sequence[str]) -> str:
-    return Counter(words).most_common(1)[0][0]
+def _usual(words: Coded[str]) -> str:
+    return words.counts().most_common(1)[0][0]
 
 
 def _is_alarming(word: str, usual: str) -> bool:
@@ -82,22 +84,17 @@ def _is_alarming(word: str, usual: str) -> bool:
     return bool(ALARMING.search(word)) or (word.isdigit() and word != usual)
 
 
-def _alarming_calls(
-    guess: Guess, path: str, answered: Mapping[str, Sequence[GuessedCall]]
-) -> dict[str, list[GuessedCall]]:
+def _alarming_calls(guess: Guess, path: str, answered: Mapping[str, Calls]) -> dict[str, Calls]:
     """Return the operations that were logged at a level such as ERROR, grouped by that level.
 
     Operations for which another field tells the outcome are left out.
     """
     words = guess.table.words(path)
-    usual = _usual(words)
-    by_level: dict[str, list[GuessedCall]] = {}
+    parts = []
     for function, calls in answered.items():
-        outcomes = [guess.table.words(field) for field in guess.reading.fields("outcome", function)]
-        for call in calls:
-            if call.answer is None or any(outcome[call.answer] for outcome in outcomes):
-                continue
-            word = words[call.answer]
-            if _is_alarming(word, usual):
-                by_level.setdefault(word, []).append(call)
-    return by_level
+        alarming = calls.answering(words, partial(_is_alarming, usual=_usual(words)))
+        for field in guess.reading.fields("outcome", function):
+            alarming = alarming.answering(guess.table.words(field), not_)
+        parts.append(alarming)
+    every = guess.together(parts)
+    return {word: every.at(places) for word, places in words.at(every.answers).groups()}

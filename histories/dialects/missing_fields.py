@@ -16,9 +16,11 @@ question can withhold a pass too.
 
 from __future__ import annotations
 
-from math import inf
+from functools import partial
+from operator import and_, not_
 from typing import TYPE_CHECKING
 
+from ..coded import combined, is_none
 from . import vocabulary
 from .reading import Alternative, Choice, Question
 from .records import is_empty
@@ -26,8 +28,8 @@ from .records import is_empty
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from .calls import Calls
     from .guess import Guess
-    from .records import LogRecord
 
 
 def ask_about_missing_fields(guess: Guess) -> None:
@@ -74,27 +76,27 @@ def _lacking(guess: Guess, function: str) -> Iterator[str]:
     ]
     if not results and not spell_success:
         return
-    columns = {path: table.words(path) for path in outcomes}
-    unexplained = [
-        number
-        for call in calls
-        if (number := call.answer) is not None and call.end < inf
-        if all(is_empty(table.records[number].fields.get(path)) for path in results)
-        if all(
-            not words[number] or reading.meaning(path, words[number], function) in (None, "ok")
-            for path, words in columns.items()
-        )
-    ]
+
+    def says_nothing(path: str, word: str) -> bool:
+        return not word or reading.meaning(path, word, function) in (None, "ok")
+
+    unexplained = calls.ended()
+    for path in results:
+        unexplained = unexplained.answering(table.column(path), is_empty)
+    for path in outcomes:
+        unexplained = unexplained.answering(table.words(path), partial(says_nothing, path))
     mapped = {path for paths in guess.mapped.values() for path in paths}
     omitted = [path for path in spell_success if _is_omitted_if_not_found(guess, path, function)]
     for path in (path for path in spell_success if path not in omitted):
-        empty = [table.records[number] for number in unexplained if not columns[path][number]]
+        empty = unexplained.answering(table.words(path), not_)
         # In a flag that the user has named, null is an answer: Redis refuses a conditional write with it.
-        if any(path not in mapped or not _is_recorded(record, path) for record in empty):
+        if _unrecorded(guess, path, empty) if path in mapped else empty:
             yield path
-    found = (number for number in unexplained if all(columns[path][number] for path in omitted))
-    records = (table.records[number] for number in found)
-    if results and not all(any(_is_recorded(record, path) for path in results) for record in records):
+    for path in omitted:
+        unexplained = unexplained.answering(table.words(path), bool)
+    for path in results:
+        unexplained = _unrecorded(guess, path, unexplained)
+    if results and unexplained:
         yield results[0]
 
 
@@ -102,12 +104,19 @@ def _is_omitted_if_not_found(guess: Guess, path: str, function: str) -> bool:
     """Return whether a flag says that a read found a value, and is true wherever a read has it."""
     if vocabulary.kind_of(function) != "read" or guess.reading.meaning(path, "", function) != "absent":
         return False
-    words = guess.table.words(path)
-    answers = (call.answer for call in guess.calls[function] if call.answer is not None)
-    return all(words[number] == "true" for number in answers if path in guess.table.records[number].fields)
+    return guess.words_of(path, guess.calls[function].answering(guess.table.has(path), bool)).keys() <= {
+        "true"
+    }
 
 
-def _is_recorded(record: LogRecord, path: str) -> bool:
-    """Return whether a record has a field, or has null in the place of an object around it."""
-    nulls = (name for name, value in record.fields.items() if value is None)
-    return path in record.fields or any(path.startswith(f"{name}.") for name in nulls)
+def _unrecorded(guess: Guess, path: str, calls: Calls) -> Calls:
+    """Return the calls whose answers have neither a field, nor null in the place of an object around it."""
+    table = guess.table
+    calls = calls.answering(table.has(path), not_)
+    for outer in table.paths:
+        if path.startswith(f"{outer}."):
+            are_null = combined(
+                and_, table.has(outer).at(calls.answers), guess.answered(outer, calls).classify(is_none)
+            )
+            calls = calls.at(are_null.where(not_))
+    return calls

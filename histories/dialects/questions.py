@@ -22,8 +22,10 @@ offered last.
 from __future__ import annotations
 
 from itertools import pairwise
+from operator import methodcaller
 from typing import TYPE_CHECKING, Any
 
+from ..coded import combined
 from . import vocabulary
 from .guess import OF_WRITES
 from .guess_flags import NO, YES
@@ -38,9 +40,10 @@ from .vocabulary import BOOKKEEPING, COUNT, ERROR, FLAGS, STATUS
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from .guess import Guess, GuessedCall
+    from .calls import Calls
+    from .guess import Guess
 
-    Groups = Mapping[tuple[str, str], Sequence[GuessedCall]]
+    Groups = Mapping[tuple[str, str], Calls]
     """Calls by their `kind_of_call` and their word in one field, such as `("write", "amber")`."""
 
 MAX_WORDS, MAX_OFFERED_WORDS = 6, 3
@@ -68,7 +71,7 @@ PREDICATES = {
 
 
 def offers(
-    guess: Guess, path: str, functions: Sequence[str], calls: Sequence[GuessedCall], successes: set[str]
+    guess: Guess, path: str, functions: Sequence[str], calls: Calls, successes: set[str]
 ) -> list[Alternative]:
     """Return the meanings to suggest to the user for a log's field that is not understood.
 
@@ -107,7 +110,7 @@ def offers(
 
 def _is_flag(guess: Guess, path: str) -> bool:
     """Return whether a field is always true, false, 1, 0 or empty."""
-    return set(guess.table.words(path)) <= {"", *NO, *YES}
+    return guess.table.all_words(path) <= {"", *NO, *YES}
 
 
 def _may_be_outcome(guess: Guess, path: str, *, may_be_total: bool) -> bool:
@@ -122,7 +125,7 @@ def _looks_like_status(guess: Guess, path: str, successes: set[str]) -> bool:
     """Return whether a field that is no flag has a few words that repeat, and at most one for success."""
     if _is_flag(guess, path):
         return False
-    has_few_words = len(set(guess.table.words(path))) <= MAX_STATUSES
+    has_few_words = len(guess.table.all_words(path)) <= MAX_STATUSES
     successful_reads_agree = len(successes - {""}) <= 1
     return has_few_words and successful_reads_agree and _repeats(guess, path)
 
@@ -260,12 +263,12 @@ def _shapes(values: Iterable[Any]) -> set[str]:
 
 def _repeats(guess: Guess, path: str) -> bool:
     """Return whether each word of a field occurs in at least two records, on average."""
-    return 2 * len(set(guess.table.words(path))) <= len(guess.table.records)
+    return 2 * len(guess.table.all_words(path)) <= len(guess.table)
 
 
 def _is_identifier(guess: Guess, path: str) -> bool:
     """Return whether a field is named like an id or a revision, or differs in every answer."""
-    words = guess.words_of(path, (call for calls in guess.calls.values() for call in calls))
+    words = guess.words_of(path, guess.together(guess.calls.values()))
     is_named = any(hint.fits(path) for hint in (vocabulary.ID, vocabulary.REVISION, vocabulary.VERSION))
     return is_named or ("" not in words and len(words) == words.total() > 1)
 
@@ -285,9 +288,7 @@ def _may_be_client(guess: Guess, path: str) -> bool:
     return not overlaps(words, intervals(guess.table, guess.reading))
 
 
-def _meanings_of_words(
-    guess: Guess, path: str, calls: Sequence[GuessedCall], successes: set[str]
-) -> Iterator[Alternative]:
+def _meanings_of_words(guess: Guess, path: str, calls: Calls, successes: set[str]) -> Iterator[Alternative]:
     """Yield suggestions for what each value of an unexplained field may say, such as that a write failed.
 
     Nothing is suggested if the field has too many different values.
@@ -299,7 +300,7 @@ def _meanings_of_words(
         return
     for kind, word in _in_order_of_offers(groups):
         marked = groups[kind, word]
-        has_found_values = kind == "read" and any(guess.value_of("result", call) for call in marked)
+        has_found_values = kind == "read" and any(guess.values_of("result", marked))
         if word not in doubtful or has_found_values:
             continue
         if _may_mean_failure(guess, groups, kind, word):
@@ -310,16 +311,15 @@ def _meanings_of_words(
             yield Alternative(f"{name} tells whether a cas matched", Choice(fields=(("applied", name),)))
 
 
-def _group_by_kind_and_word(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> Groups:
+def _group_by_kind_and_word(guess: Guess, path: str, calls: Calls) -> Groups:
     """Group calls by their kind and their word in a field, without the words that the user has explained."""
-    words = guess.table.words(path)
-    groups: dict[tuple[str, str], list[GuessedCall]] = {}
-    for call in calls:
-        word = "" if call.answer is None else words[call.answer]
-        if not guess.stated_meaning(path, word, call.function):
-            kind = kind_of_call(guess, call.function)
-            groups.setdefault((kind, word), []).append(call)
-    return groups
+
+    def group(function: str, word: str | None) -> tuple[str, str] | None:
+        is_stated = guess.stated_meaning(path, word or "", function)
+        return None if is_stated else (kind_of_call(guess, function), word or "")
+
+    groups = combined(group, calls.functions, guess.table.words(path).at_or_none(calls.answers)).groups()
+    return {name: calls.at(places) for name, places in groups if name is not None}
 
 
 def _doubtful_words(used: set[str], successes: set[str]) -> set[str]:
@@ -393,26 +393,24 @@ def refusals_of(guess: Guess, function: str) -> tuple[str, ...]:
     return ({"read": "absent", "cas": "mismatch"}.get(kind_of_call(guess, function), "fail"),)
 
 
-def denials(guess: Guess, path: str, word: str, calls: Sequence[GuessedCall]) -> Iterator[Alternative]:
+def denials(guess: Guess, path: str, word: str, calls: Calls) -> Iterator[Alternative]:
     """Yield a suggestion for each way in which a field's value may be a negative answer to these operations.
 
     For example, they may have been refused, or have found no value.
     """
-    refusals = {function: refusals_of(guess, function) for function in {call.function for call in calls}}
+    refusals = calls.functions.map(lambda function: refusals_of(guess, function))
     for meaning in PREDICATES:
-        if fitting := [call for call in calls if meaning in refusals[call.function]]:
+        if fitting := calls.at(refusals.where(methodcaller("count", meaning))):
             yield alternative_for(guess, path, word, meaning, fitting)
 
 
-def alternative_for(
-    guess: Guess, path: str, word: str, meaning: str, calls: Sequence[GuessedCall]
-) -> Alternative:
+def alternative_for(guess: Guess, path: str, word: str, meaning: str, calls: Calls) -> Alternative:
     """Return the suggestion that a `word` in a field means an outcome, such as "fail", for these operations.
 
     It has a sentence for the user, and the options that would read the log in that way.
     """
     name = guess.table.short_name(path)
-    functions = sorted({call.function for call in calls})
+    functions = sorted(set(calls.functions.distinct()))
     having = {"": f"without {name}", ANY: f"with {name}"}.get(word, f"with {name} {word}")
     choice = Choice(words=tuple((f"{function}:{name}:{word}", meaning) for function in functions))
     if word == "false" and meaning == "mismatch" and not guess.reading.roles.get(path):
@@ -421,7 +419,7 @@ def alternative_for(
     return Alternative(f"{subject} {having} {PREDICATES[meaning]}", choice, only_excuses=meaning == "info")
 
 
-def ask_for_token(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> None:
+def ask_for_token(guess: Guess, function: str, calls: Calls) -> None:
     """Ask whether a number that comes with each lock, and mostly rises, is a fencing token."""
     fields_without_role = guess.free(function=function)
     for path in fields_without_role:
@@ -437,13 +435,13 @@ def ask_for_token(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
             guess.questions.append(Question(path, Choice(ignored=(name,)), (alternative,)))
 
 
-def ask_for_wrapped_result(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> None:
+def ask_for_wrapped_result(guess: Guess, function: str, calls: Calls) -> None:
     """Ask which part is the result, if reads answer with objects although writes are given plain values."""
     writes = guess.of_kind("write")
     for path in guess.reading.fields("result", function):
         if path in guess.stated or not writes or not guess.table.holds_only_objects(path):
             continue
-        arguments = (guess.value_of("argument", call) for call in writes)
+        arguments = guess.values_of("argument", writes).distinct()
         written = tokens(value for value in arguments if type(value) in (str, int))
         inner = (part for part in guess.table.paths if part.startswith(f"{path}."))
         found = {

@@ -6,6 +6,7 @@ import json
 from bisect import bisect_left
 from collections import Counter
 from contextlib import suppress
+from itertools import compress, count
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -40,22 +41,24 @@ def quoted(history: History, positions: Iterable[int]) -> dict[int, list[str]]:
         process_records = log.records_by_process.get(process, [])
         if len(process_records) == history.process.count(process):
             found[position] = [
-                log.table.records[each] for each in process_records[history.process[:index].count(process)]
+                log.table.record(each) for each in process_records[history.process[:index].count(process)]
             ]
-    places = Counter((record.source, record.line) for record in log.table.records)
+    table = log.table
+    wanted = {record.line for records in found.values() for record in records}
+    numbers = compress(count(), map(wanted.__contains__, table.lines))
+    places = Counter((table.source(number), table.lines[number]) for number in numbers)
     texts = dict[tuple[str, int], str]()
     headers = dict[str, list[str]]()
     if log.format in OF_LINES:
         for source in {record.source for records in found.values() for record in records}:
-            first = next(record for record in log.table.records if record.source == source)
-            wanted = {record.line for records in found.values() for record in records}
+            first = table.record(next(number for number, name in table.sources if name == source))
             lines = _lines_of(source, wanted.union(range(1, first.line) if log.format == "csv" else ()))
             texts |= {(source, line): text for line, text in lines.items() if places[source, line] == 1}
             name = next(iter(first.fields))
             headers[source] = [
                 f"{n}: {text}" for n, text in lines.items() if n < first.line and name in text
             ][-1:]
-    has_several = len({source for source, _ in places}) > 1
+    has_several = len(table.sources) > 1
 
     def line_of(record: LogRecord) -> str:
         text = texts.get((record.source, record.line), "")

@@ -11,15 +11,16 @@ from typing import TYPE_CHECKING
 from ..outer_fields import is_named_like_state, question_about_state
 from . import vocabulary
 from .guess_frame import functions_of
+from .outcomes import Outcomes
 from .questions import PREDICATES, refusals_of
 from .reading import SKIP, Alternative, Choice, Question
 from .records import word_of
-from .translation import Outcomes
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .guess import Guess, GuessedCall
+    from .calls import GuessedCall
+    from .guess import Guess
 
 
 def ask_about_skipped(guess: Guess) -> None:
@@ -48,7 +49,7 @@ def ask_about_skipped(guess: Guess) -> None:
         guess.questions.append(Question(path, skipped, answers, is_required=True, subject=word))
     asked = {each.path for each in guess.questions}
     for path in filter(is_named_like_state, guess.free()):
-        has_state = any(each not in (None, "", [], {}) for each in guess.table.column(path))
+        has_state = any(each not in (None, "", [], {}) for each in guess.table.column(path).distinct())
         if has_state and path not in asked and not guess.reading.roles.get(path):
             guess.questions.append(question_about_state(path))
 
@@ -65,20 +66,20 @@ def _suspects(guess: Guess) -> Iterator[tuple[str, str, GuessedCall | None]]:
     }
     if SKIP not in (*meanings, *reading.functions.values()):
         return
-    outcomes = Outcomes(table, reading)
+    functions = functions_of(table, reading)
+    outcomes = Outcomes(table, reading).of_all(functions)
     begun = {call.request: call for calls in guess.calls.values() for call in calls}
-    clients, keys = (list(map(word_of, table.first_of(reading.fields(role)))) for role in ("client", "key"))
+    clients, keys = (list(table.first_of(reading.fields(role)).map(word_of)) for role in ("client", "key"))
     used_keys = {keys[number] for number in begun} - {""}
     values = table.first_of({path for each in guess.calls for path in reading.fields("argument", each)})
     latest: dict[str, GuessedCall] = {}
-    for number, function in enumerate(functions_of(table, reading)):
+    for number, (function, (meaning, path, word)) in enumerate(zip(functions, outcomes, strict=True)):
         if number in begun:
             latest[clients[number]] = begun[number]
-        meaning, path, word = outcomes.decisive(number, function)
         if function == SKIP:
             if keys[number] in used_keys:
-                path = reading.fields("function")[0]
-                yield path, table.words(path)[number], None
+                field = reading.fields("function")[0]
+                yield field, table.words(field)[number], None
         elif meaning == SKIP:
             call = latest.get(clients[number])
             if call and call.answer in (None, number):

@@ -50,7 +50,7 @@ def _refuse_misspelt_roles(guess: Guess) -> None:
         having = guess.functions_with(path) if strangers else []
         if without := [each for each in having if guess.reading.role(path, each) is None]:
             raise HistoryError(
-                guess.table.records[0].source,
+                guess.table.source(0),
                 None,
                 f"the reading gives {path} a role for {strangers[0]}, which is no function of the log, "
                 f'and none for {without[0]}; correct the name, or add {without[0]} = "none"',
@@ -65,7 +65,7 @@ def _lacking_fields(guess: Guess) -> list[str]:
 
 
 def _lacking_functions(guess: Guess) -> list[str]:
-    words = {word for path in guess.reading.fields("function") for word in guess.table.words(path)}
+    words = {word for path in guess.reading.fields("function") for word in guess.table.all_words(path)}
     return [word for word in guess.stated_reading.functions if words and word not in words]
 
 
@@ -76,7 +76,7 @@ def _lacking_outcomes(guess: Guess) -> Iterator[str]:
     may well list 404 although a good run has none.
     """
     for path, stated in guess.stated_reading.outcomes.items():
-        words = set(guess.table.words(path)) - {""}
+        words = guess.table.all_words(path) - {""}
         if not words <= stated.keys():
             yield from (f"{path} {word}" for word in stated if word not in words and word not in ("", ANY))
         for word, meanings in stated.items():

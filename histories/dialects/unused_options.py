@@ -112,7 +112,9 @@ def _is_overruled(guess: Guess, path: str) -> bool:
 
 def _unread_word(guess: Guess, spelling: str, meaning: str) -> str:
     table, reading = guess.table, guess.reading
-    if any(spelling in table.words(path) for path in (*reading.fields("function"), *reading.fields("event"))):
+    if any(
+        spelling in table.all_words(path) for path in (*reading.fields("function"), *reading.fields("event"))
+    ):
         return ""
     # A bare number may name a function or a status that this log lacks, and also be some client's.
     having = [path for path in table.paths if not spelling.isdigit() and spelling in table.few_words(path)]

@@ -365,6 +365,7 @@ def event_in(word: str) -> tuple[str, str] | None:
     return None
 
 
+@cached
 def means_something(name: str) -> bool:
     """Return whether a name is one that logs often give to a field of an operation."""
     hints = (CLIENT, ID, EVENT, FUNCTION, START, END, TIME, DURATION, KEY, VALUE, RESULT, ERROR)

@@ -22,11 +22,6 @@ WITHOUT_EFFECT = frozenset({"leaseGrant", "defragment", "compact"})
 SKIPPED = Caveat("lease grants, compactions and defragmentations were skipped, because they change no key")
 
 
-def is_etcd(entry: Mapping[str, Any]) -> bool:
-    asked = entry.get("Input")
-    return isinstance(asked, dict) and "Type" in asked and "Txn" in asked and "Call" in entry
-
-
 def translate_etcd(name: str, entries: Iterable[Entry], remarks: list[str]) -> Iterator[Entry]:
     """Yield the invocation and the completion of each operation."""
     for line, entry in entries:

@@ -1,23 +1,27 @@
 """Streaming reader for a JSON array of objects.
 
 The standard library's `raw_decode` finds where an element ends. The element is then parsed like a line of
-JSON lines, so that both formats reject the same input.
+JSON lines, so that both formats reject the same input. Most elements are instead cut apart where one
+seems to end: if each piece then parses, the cuts were right.
 """
 
 from __future__ import annotations
 
 import json
 import re
+from itertools import accumulate, repeat
 from typing import TYPE_CHECKING
 
 from ..errors import HistoryError, TornHistoryError
-from .json_lines import MAX_ENTRY_DEPTH, parse_object
+from .json_lines import MAX_ENTRY_DEPTH, parse_object, parse_plain
 from .source import CHUNK_BYTES, Entry, Source
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
 BLANK = re.compile(r"[ \t\r\n]*")
+NEXT_OBJECT = re.compile(r'(?<=\})([ \t\r\n]*,?[ \t\r\n]*)(\{\s*"[^"]*")')
+"""What stands between two objects, and the beginning of the second up to its first name."""
 
 
 class Window:
@@ -30,6 +34,7 @@ class Window:
         self.start = 0
         self.line = 1
         self.ended = False
+        self._may_cut = True
 
     def extend(self) -> None:
         """Drop the consumed text and read at least as much as remains."""
@@ -38,6 +43,7 @@ class Window:
         more = self._source.read_text(max(CHUNK_BYTES, len(self.text)))
         self.ended = not more
         self.text += more
+        self._may_cut = True
 
     def advance(self, end: int) -> None:
         """Consume the text before `end`."""
@@ -55,6 +61,25 @@ class Window:
             if self.ended:
                 return ""
             self.extend()
+
+    def take_alike(self, separator: str) -> list[Entry]:
+        """Right after an object, consume the next ones that follow a separator and begin alike, if any.
+
+        This is tried once for each piece of the file. The last of them is left, since it may not be whole.
+        """
+        following = NEXT_OBJECT.match(self.text, self.start) if self._may_cut else None
+        if following is None or following[1].strip() != separator:
+            return []
+        self._may_cut = False
+        pieces = self.text[following.end() :].split(following[0])[:-1]
+        beginning = following[2].encode(errors="surrogatepass")
+        objects = parse_plain([beginning + piece.encode(errors="surrogatepass") for piece in pieces])
+        if not objects:
+            return []
+        steps = (piece.count("\n") + following[0].count("\n") for piece in pieces)
+        lines = accumulate(steps, initial=self.line + following[1].count("\n"))
+        self.advance(self.start + sum(map(len, pieces)) + len(pieces) * len(following[0]))
+        return list(map(tuple.__new__, repeat(Entry), zip(lines, objects, strict=False)))
 
 
 def read_json_array(source: Source) -> Iterator[Entry]:
@@ -89,6 +114,7 @@ def read_elements(window: Window, source: Source) -> Iterator[Entry]:
             window.advance(window.start + 1)
             if window.peek() != "]":  # allow a trailing comma
                 yield read_element(window, source)
+                yield from window.take_alike(",")
     window.advance(window.start + 1)
 
 

@@ -36,6 +36,7 @@ def read_json_stream(source: Source) -> Iterator[Entry]:
     window = Window(source)
     while window.peek():
         yield read_element(window, source)
+        yield from window.take_alike("")
 
 
 def read_json_object(source: Source) -> Iterator[Entry]:

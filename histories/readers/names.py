@@ -95,6 +95,12 @@ def is_ours(fields: Mapping[str, Any]) -> bool:
     )
 
 
+def is_etcd(entry: Mapping[str, Any]) -> bool:
+    """Return whether an entry is an operation in a report of etcd's robustness tests."""
+    asked = entry.get("Input")
+    return isinstance(asked, dict) and "Type" in asked and "Txn" in asked and "Call" in entry
+
+
 def names_process(fields: Mapping[str, Any]) -> bool:
     """Return whether an entry's process is a name or a float instead of an integer."""
     return isinstance(fields["process"], str | float) and fields["process"] != "nemesis"

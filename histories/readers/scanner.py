@@ -24,18 +24,20 @@ from ..errors import HistoryError
 from ..history import NEVER, Draft
 from ..tabled import Tabled
 from . import scan_entries as scan
-from .etcd_reports import is_etcd
 from .json_lines import parse_object
+from .names import is_etcd
 from .scan_entries import Entries, Operations, Shapes, Tables
 from .scan_layouts import no_layouts
 from .texts import TextSet, add
 
 if TYPE_CHECKING:
     from array import array
+    from collections.abc import Mapping
 
     from ..columns import Text
     from ..unread import Field
     from .edn_values import MapKeys
+    from .in_memory import InMemory
     from .source import Source
     from .texts import Texts
 
@@ -87,7 +89,7 @@ class _Shape(NamedTuple):
     f: str | None = None
     unapplied: bool = False
     error: Any = None
-    unread: dict[Field, Any] | None = None
+    unread: Mapping[Field, Any] | None = None
     nemesis: dict[str, Any] | None = None
 
     @property
@@ -104,10 +106,10 @@ class _Shape(NamedTuple):
         if self.error is not None:
             draft.errors[index] = self.error
         if self.unread is not None:
-            draft.unread[index] = dict(self.unread)
+            draft.add_unread(index, self.unread)
 
 
-def scan_file(source: Source, *, edn: bool) -> Scanned | None:
+def scan_file(source: Source | InMemory, *, edn: bool) -> Scanned | None:
     """Scan a file, or return None if it needs the general reader."""
     if not is_compiled(scan.scan_lines):
         return None
@@ -147,7 +149,7 @@ class _Scanner:
         # Text 0 is null, so that an entry without a key or a value needs no special case.
         _add(self._simple_texts.with_room(1, len(b"null")), b"null")
 
-    def read(self, source: Source) -> Scanned:
+    def read(self, source: Source | InMemory) -> Scanned:
         place_in_file = scan.BEFORE
         first_line = 1
         for block, lacks_newline in source.whole_lines():

@@ -14,36 +14,48 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
-from operator import attrgetter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..dialects.vocabulary import plain
+from ..coded import combined, is_given, together
+from ..dialects.vocabulary import kind_of, plain
 from ..errors import Doubt
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from array import array
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from .rows import Row
+    from ..coded import Coded
 
 QUANTITIES = frozenset({"add", "increment", "incr", "inc", "incrby", "transfer"})
 """Functions whose values are numbers however they are spelled, unless the data type is a set."""
 
 
-class Spelled(dict[str, Any]):
-    """The fields of an entry, with the text of each number, flag or null that JSON spells differently."""
+class Spelled(NamedTuple):
+    """A cell that is a number, a flag or null, and that JSON spells differently."""
 
-    def __init__(self, cells: Iterable[tuple[str, Any, str]]) -> None:
-        """Take the name, value and text of each cell."""
-        self.spellings: dict[str, str] = {}
-        for name, value, text in cells:
-            self[name] = value
-            if is_unusual(value, text):
-                self.spellings[name] = text
+    value: Any
+    text: str
+
+    @property
+    def is_shared(self) -> bool:
+        """Equal cells of this class get one code (`keys_of`)."""
+        return True
 
 
-def is_unusual(value: Any, text: str) -> bool:
-    """Return whether a cell is a number, a flag or null that JSON spells differently."""
-    return type(value) is not str and _is_scalar(value) and text != _usual(value)
+class Group(NamedTuple):
+    """The rows at some places, which have one function. `is_answer` if they are successful completions."""
+
+    places: array[int]
+    function: str
+    is_answer: bool
+    cells: dict[str, tuple[Coded[Any], Coded[str | None]]]
+    """Any of process, key, value, expected and result: its values, and the texts of `Spelled` ones."""
+
+
+def spelled(value: Any, text: str) -> Any:
+    """Return the value of a cell, with its text if that is unusual."""
+    is_unusual = type(value) is not str and _is_scalar(value) and text != _usual(value)
+    return Spelled(value, text) if is_unusual else value
 
 
 def _is_scalar(value: Any) -> bool:
@@ -59,24 +71,28 @@ def _distinct(value: Any) -> Any:
     return _usual(value) if type(value) is bool else value
 
 
-def settle_spellings(rows: Sequence[Row]) -> Iterator[str]:
+def settle_spellings(groups: Sequence[Group]) -> Iterator[str]:
     """Turn the cells that are strings into strings, and yield a remark for each kind of decision."""
-    if not any(map(attrgetter("spellings"), rows)):
+    if not any(str in texts.kinds for group in groups for _, texts in group.cells.values()):
         return
     for field, plural in (("key", "keys"), ("process", "clients")):
-        several = {value: texts for value, texts in _by_value(rows, field).items() if texts[1:]}
+        spellings = _by_value(groups, field, _doubtful(groups, [field]))
+        several = {value: texts for value, texts in spellings.items() if texts[1:]}
         if several:
-            _as_strings(rows, (field,), {value: set(texts) for value, texts in several.items()})
+            _as_strings(groups, (field,), {value: set(texts) for value, texts in several.items()})
             yield f"{_example(several)} were read as different {plural}"
-    functions = {plain(row.function) for row in rows}
+    functions = {plain(group.function) for group in groups}
     if functions & QUANTITIES and not functions & {"contains", "remove"}:
         return
-    yield from _settle_values(rows)
+    yield from _settle_values(groups)
 
 
-def _settle_values(rows: Sequence[Row]) -> Iterator[str]:
-    written = _by_value((row for row in rows if not row.is_read), "value")
-    read = _by_value((row for row in rows if row.is_read and row.is_answer), "result")
+def _settle_values(groups: Sequence[Group]) -> Iterator[str]:
+    values = _doubtful(groups, ["value", "result"])
+    written = _by_value((each for each in groups if kind_of(each.function) != "read"), "value", values)
+    read = _by_value(
+        (each for each in groups if kind_of(each.function) == "read" and each.is_answer), "result", values
+    )
     strings: dict[Any, set[str]] = {}
     different, merged, doubtful = (dict[Any, list[str]]() for _ in range(3))
     for value, texts in written.items():
@@ -93,8 +109,8 @@ def _settle_values(rows: Sequence[Row]) -> Iterator[str]:
                 different[value] = both
             else:
                 (doubtful if texts[1:] or found[1:] else merged)[value] = both
-    _as_strings(rows, ("value", "expected", "result"), strings)
     if different:
+        _as_strings(groups, ("value", "expected", "result"), strings)
         yield f"{_example(different)} were read as different values"
     if merged:
         yield f"{_example(merged)} were read as the same value"
@@ -104,28 +120,51 @@ def _settle_values(rows: Sequence[Row]) -> Iterator[str]:
         )
 
 
-def _by_value(rows: Iterable[Row], field: str) -> dict[Any, list[str]]:
-    """Return the spellings of each number and flag, and of null, in a field."""
+def _doubtful(groups: Iterable[Group], fields: Sequence[str]) -> set[Any]:
+    """Return the values that may have two spellings: those with an unusual one, and floats such as 1.0."""
+    found = set[Any]()
+    for values, texts in (group.cells[field] for group in groups for field in fields if field in group.cells):
+        found.update(map(_distinct, values.at(texts.where(is_given)).distinct()))
+        if float in values.kinds:
+            found.update(value for value in values.distinct() if type(value) is float)
+    return found
+
+
+def _by_value(groups: Iterable[Group], field: str, wanted: Collection[Any]) -> dict[Any, list[str]]:
+    """Return the spellings of some numbers, flags or null in a field, in the order of the rows."""
+    first_uses: list[tuple[int, tuple[Any, ...]]] = []
+    for group in groups:
+        if wanted and field in group.cells:
+            values, texts = group.cells[field]
+            places = values.where(lambda value: _is_scalar(value) and _distinct(value) in wanted)
+            cells = together(values.at(places), texts.at(places))
+            first_uses += zip(
+                (group.places[places[at]] for at in cells.firsts()), cells.distinct(), strict=True
+            )
     found: dict[Any, dict[str, None]] = defaultdict(dict)
-    for row in rows:
-        if field in row.fields and _is_scalar(value := row.fields[field]):
-            found[_distinct(value)][row.spellings.get(field, _usual(value))] = None
+    for _, (value, text) in sorted(first_uses):
+        found[_distinct(value)][_usual(value) if text is None else text] = None
     return {value: list(texts) for value, texts in found.items()}
 
 
-def _as_strings(rows: Sequence[Row], fields: Sequence[str], strings: dict[Any, set[str]]) -> None:
+def _as_strings(groups: Sequence[Group], fields: Sequence[str], strings: dict[Any, set[str]]) -> None:
     """Turn numbers and booleans back into the text of their cells, for the spellings listed in `strings`.
 
     The usual spelling stays a number, and so differs from them too. Quotes are dropped, unless two spellings
     would then be equal: `1.10` and `"1.10"` must stay apart.
     """
-    for row in rows:
-        for name in fields:
-            text = row.spellings.get(name)
-            value = _distinct(row.fields.get(name))
-            if text is not None and text in strings.get(value, ()):
-                bare = text.strip('"')
-                row.fields[name] = bare if bare == _usual(value) or bare not in strings[value] else text
+
+    def settled(cell: Any, text: str | None) -> Any:
+        value = _distinct(cell)
+        if text is None or text not in strings.get(value, ()):
+            return cell
+        bare = text.strip('"')
+        return bare if bare == _usual(value) or bare not in strings[value] else text
+
+    for group in groups:
+        for name in group.cells.keys() & fields:
+            values, texts = group.cells[name]
+            group.cells[name] = (combined(settled, values, texts), texts)
 
 
 def _example(spellings: dict[Any, list[str]]) -> str:

@@ -20,6 +20,7 @@ from splitbrain.histories.dialects.reading import ANY, Choice
 from splitbrain.histories.dialects.reading import Alternative as Answer
 from splitbrain.histories.errors import CONVERSION_GUIDE, Caveat, DroppedResults
 from splitbrain.histories.history import OK
+from splitbrain.histories.on_demand import OnDemand
 
 from ...errors import UsageError
 from ..loading import interpreted
@@ -258,11 +259,14 @@ def _answers(conditions: Mapping[Choice, str], assumed: Choice) -> Sequence[str 
 def name_unread(history: History, fate: str = "were not checked") -> list[str]:
     """Return a remark that names the fields of completed operations that no model judged."""
     paths: dict[str, None] = {}
-    for index, unread in history.unread.items():
+    unread = history.unread
+    for index in unread.examples(history.status) if isinstance(unread, OnDemand) else unread:
         if history.status[index] == OK:
             # Go writes the options of a request also where none is set.
             paths.update(
-                (field.name, None) for field, value in unread.items() if value or field.part != "request"
+                (field.name, None)
+                for field, value in unread[index].items()
+                if value or field.part != "request"
             )
     names = list(paths) if history.log is None else list(map(history.log.table.short_name, paths))
     names = list(map(show_name, dict.fromkeys(names)))

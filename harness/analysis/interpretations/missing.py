@@ -16,6 +16,7 @@ from __future__ import annotations
 from array import array
 from collections import Counter, defaultdict
 from dataclasses import replace
+from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.histories.dialects.vocabulary import kind_of
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
 
     from splitbrain.histories import History
     from splitbrain.histories.dialects.log import Log
-    from splitbrain.histories.dialects.records import LogRecord
 
 ERROR, ARGUMENT, RESULT = "error", "argument", "result"
 
@@ -45,13 +45,13 @@ def gaps_in(history: History) -> list[Gap]:
     log = history.log
     if log is None or log.is_native:
         return []
-    by_function: dict[str, list[tuple[int, list[LogRecord]]]] = defaultdict(list)
+    by_function: dict[str, list[tuple[int, list[int]]]] = defaultdict(list)
     seen = Counter[int]()
     counts = Counter(history.process)
     for index, process in enumerate(history.process):
         of_process = log.records_by_process.get(process, [])
         if len(of_process) == counts[process] and history.status[index] == OK:
-            records = [log.table.records[number] for number in of_process[seen[process]]]
+            records = of_process[seen[process]]
             by_function[history.functions[history.f[index]]].append((index, records))
         seen[process] += 1
     gaps = [gap for function, calls in by_function.items() for gap in _gaps_of(log, function, calls)]
@@ -61,18 +61,25 @@ def gaps_in(history: History) -> list[Gap]:
     return sorted(gaps)
 
 
-def _gaps_of(log: Log, function: str, calls: list[tuple[int, list[LogRecord]]]) -> Iterator[Gap]:
+def _gaps_of(log: Log, function: str, calls: list[tuple[int, list[int]]]) -> Iterator[Gap]:
     is_table = log.format == "csv"
     is_read = kind_of(function) == "read"
 
-    def has(records: list[LogRecord], path: str, role: str) -> bool:
-        if is_table and role != ERROR:
-            return any(record.fields.get(path) not in (None, "") for record in records)
-        return any(name == path or name.startswith(f"{path}.") for one in records for name in one.fields)
+    table = log.table
 
-    def errors(records: list[LogRecord]) -> tuple[str, ...]:
-        paths = log.reading.fields(ERROR, function)
-        return tuple(str(one.fields[path]) for one in records for path in paths if one.fields.get(path))
+    @cache
+    def having(path: str, role: str) -> list[bool]:
+        if is_table and role != ERROR:
+            return list(table.column(path).map(lambda cell: cell not in (None, "")))
+        return list(table.layouts.map(lambda names: any(f"{name}.".startswith(f"{path}.") for name in names)))
+
+    def has(records: list[int], path: str, role: str) -> bool:
+        return any(map(having(path, role).__getitem__, records))
+
+    error_fields = list(map(table.column, log.reading.fields(ERROR, function)))
+
+    def errors(records: list[int]) -> tuple[str, ...]:
+        return tuple(str(field[number]) for number in records for field in error_fields if field[number])
 
     roles = [RESULT] * is_table if is_read else [ERROR, ARGUMENT]
     for role in roles:
@@ -83,7 +90,7 @@ def _gaps_of(log: Log, function: str, calls: list[tuple[int, list[LogRecord]]]) 
             usual = {errors(records) for index, records in calls if index not in empty}
             lacking = [call for call in lacking if errors(call[1]) in usual]
         if paths and len(lacking) < len(calls):
-            yield from (Gap(index, role, paths[0], records[-1].line) for index, records in lacking)
+            yield from (Gap(index, role, paths[0], table.lines[records[-1]]) for index, records in lacking)
 
 
 def _may_mean_no_value(history: History, reads: list[int]) -> bool:

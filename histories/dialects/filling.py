@@ -1,0 +1,113 @@
+"""Fills the `Table` of a log with batches of records, so that no record outlives its batch."""
+
+from __future__ import annotations
+
+from array import array
+from collections import defaultdict
+from itertools import count, islice
+from typing import TYPE_CHECKING, Any
+
+from ..coded import Coded, keys_of
+from ..columns import column, picked
+from ..readers.dates import Dates, is_date
+from .opening import Fields, opened
+from .records import Table
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable, Sequence
+
+RECORDS_PER_BATCH = 2000
+MAX_REMEMBERED = 1 << 17
+"""So many different values of a field are looked up when it has one again. An id never comes again."""
+
+
+class _Growing:
+    """A column to which batches are added. Equal texts and integers are stored once."""
+
+    def __init__(self) -> None:
+        self._codes = array("q")
+        self._values: list[Any] | Dates = []
+        self._known: dict[Hashable, int] = {}
+
+    def add(self, first: int, batch: Coded[Any]) -> None:
+        """Add the cells of the records from the number `first` on. Those that were left out get None."""
+        if not self._codes and is_date(next(filter(None, batch.distinct()), None)):
+            self._values = Dates()
+        if len(self._codes) < first:
+            self._extend(Coded.same(None, first - len(self._codes)))
+        self._extend(batch.compact())
+
+    def _extend(self, batch: Coded[Any]) -> None:
+        stored = len(self._values)
+        if isinstance(self._values, Dates):  # they seldom come again
+            codes = column(range(stored, stored + len(batch.values)))
+            self._values.extend(batch.values)
+        else:
+            known = self._known
+            if len(known) > MAX_REMEMBERED:
+                known.clear()
+            keys = keys_of(batch.values)
+            new = {key: value for key, value in zip(keys, batch.values, strict=True) if key not in known}
+            known.update(zip(new, count(stored)))
+            codes = column([*map(known.__getitem__, keys)])
+            self._values.extend(new.values())
+        self._codes += picked(codes, batch.codes)
+
+    def whole(self, length: int) -> Coded[Any]:
+        self.add(length, Coded.same(None, 0))
+        self._known.clear()
+        return Coded(self._codes, self._values, is_compact=True)
+
+
+class Filling:
+    """A table that is still being read. `len` counts its records."""
+
+    def __init__(self) -> None:
+        self.sources: list[tuple[int, str]] = []
+        self._lines = array("q")
+        self._layouts = _Growing()
+        self._columns: dict[str, _Growing] = defaultdict(_Growing)
+        self._late: list[tuple[range, str]] = []
+
+    def __len__(self) -> int:
+        return len(self._lines)
+
+    def add_entries(self, source: str, entries: Iterable[tuple[int, dict[str, Any]]]) -> None:
+        """Add objects, each with its line. If reading one fails, those before it are in the table."""
+        unread = iter(entries)
+        while True:
+            batch: list[tuple[int, dict[str, Any]]] = []
+            try:
+                batch.extend(islice(unread, RECORDS_PER_BATCH))
+            finally:
+                if batch:
+                    lines, objects = zip(*batch, strict=True)
+                    self.add(source, lines, Fields.of(objects))
+            if not batch:
+                return
+
+    def add(self, source: str, lines: Sequence[int], fields: Fields) -> Sequence[tuple[str, ...]]:
+        """Add a batch of records, and return the different lists of paths that they have."""
+        if not self.sources or self.sources[-1][1] != source:
+            self.sources.append((len(self), source))
+        layouts, columns = opened(fields)
+        self._layouts.add(len(self), layouts)
+        for path, cells in columns.items():
+            self._columns[path].add(len(self), cells)
+        self._lines.extend(lines)
+        return layouts.distinct()
+
+    def add_field(self, path: str, cells: Sequence[Any]) -> None:
+        """Give a further field to the latest records, as many as there are cells. None has it yet."""
+        numbers = range(len(self) - len(cells), len(self))
+        self._columns[path].add(numbers.start, Coded.apart(list(cells)))
+        self._late.append((numbers, path))
+
+    def table(self) -> Table:
+        layouts = self._layouts.whole(len(self))
+        for numbers, path in self._late:
+            places = column(numbers)
+            longer = layouts.at(places).map(lambda paths, last=path: (*paths, last))  # type: ignore[misc]
+            layouts = Coded.merged(len(self), [(column(range(len(self))), layouts), (places, longer)])
+        cells = {path: growing.whole(len(self)) for path, growing in self._columns.items()}
+        return Table(self.sources, self._lines, layouts.compact(), cells)

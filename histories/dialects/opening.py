@@ -1,0 +1,153 @@
+"""Gives each field of a nested object a column of its own, for a batch of records at a time.
+
+    {"Input": {"Op": "put", "Key": "x"}}    Input.Op is "put", and Input.Key is "x"
+    {"op": {"Put": {"key": "x"}}}           an enum of Rust: op is "Put", and op.key is "x"
+    {"result": "Ok(Some(1))"}               a printed result of Rust: result.Ok is 1
+    {"result": {"Value": 1}}                result.Value is 1; beside "Timeout", the word of result is Value
+    {"args": ["x", 1]}                      args.0 is "x", and args.1 is 1
+    {"url": "http://n1/kv/x?q=1"}           url.path is "/kv/x"
+
+An object keeps its own column too, since it may be a value. That has only the names of its `Members`, unless
+one of them was rewritten.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from functools import partial
+from itertools import chain, repeat
+from operator import is_
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..coded import Coded, combined, first_given
+from . import vocabulary
+from .records import Members
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+MAX_DEPTH, MAX_MEMBERS, MAX_ARGUMENTS = 4, 40, 5
+"""Limits on the nested objects and lists of a record whose members become fields of their own.
+
+A deeper or larger object, or a longer list, is treated as a single value.
+"""
+URL_NAMES = frozenset({"url", "URL", "Url", "uri", "URI", "Uri"})
+URL = re.compile(r"(?:\w+://[^/]*)?(/[^?#]*)")
+RUST_RESULT = re.compile(r"(?P<variant>Ok|Err)\((?:Some\((?P<some>.+)\)|(?P<plain>.+))\)")
+_NOTHING: dict[Any, Any] = {}
+
+
+class Fields(NamedTuple):
+    """Some records: the names that each one has, in its own order, and a column for each name."""
+
+    layouts: Coded[tuple[Any, ...]]
+    columns: Mapping[Any, Coded[Any]]
+
+    @classmethod
+    def of(cls, objects: Sequence[dict[Any, Any]]) -> Fields:
+        own_names = list(map(tuple, objects))
+        layouts = Coded.by_keys(own_names, own_names)
+        names = dict.fromkeys(chain.from_iterable(layouts.values))
+        return cls(layouts, {name: Coded.of(list(map(dict.get, objects, repeat(name)))) for name in names})
+
+
+class _Opened(NamedTuple):
+    """Fields by their paths. They are `as_given` if the objects can be put together again from them."""
+
+    layouts: Coded[tuple[str, ...]]
+    columns: dict[str, Coded[Any]]
+    as_given: bool
+
+
+def opened(fields: Fields) -> Fields:
+    """Return the fields of some records together with all those inside them, by their paths."""
+    layouts, columns, _ = _open(fields, "", 0)
+    return Fields(layouts, columns)
+
+
+def _open(fields: Fields, prefix: str, depth: int) -> _Opened:
+    columns: dict[str, Coded[Any]] = {}
+    inner_layouts = {}
+    as_given = True
+    # A name with a dot may be the path of another field, which then overrules it.
+    has_dots = any("." in str(name) for name in fields.columns)
+    for name, cells in fields.columns.items():
+        member = _open_member(name, cells, f"{prefix}{name}", depth, keeps_objects=has_dots)
+        for path, found in member.columns.items():
+            columns[path] = first_given([found, columns[path]], len(found)) if path in columns else found
+        if len(member.columns) > 1:
+            inner_layouts[name] = member.layouts
+        as_given = as_given and member.as_given and not has_dots
+
+    def paths(names: tuple[Any, ...], *inner: tuple[str, ...]) -> tuple[str, ...]:
+        inside = dict(zip(inner_layouts, inner, strict=True))
+        return tuple(path for name in names for path in (f"{prefix}{name}", *inside.get(name, ())))
+
+    return _Opened(combined(paths, fields.layouts, *inner_layouts.values()), columns, as_given)
+
+
+def _open_member(name: Any, given: Coded[Any], path: str, depth: int, *, keeps_objects: bool) -> _Opened:
+    """Return the column of one member and those inside it. The layouts have only the latter."""
+    cells = given
+    if vocabulary.RESULT.exactly(path) and str in cells.kinds and any(map(_is_printed, cells.distinct())):
+        cells = cells.map(lambda cell: _result_of_rust(cell) if _is_printed(cell) else cell)
+    if name not in URL_NAMES and not any(issubclass(kind, dict | list) for kind in cells.kinds):
+        return _Opened(Coded.same((), len(cells)), {path: cells}, as_given=True)
+    insides = cells.map(partial(_inside, name, depth))
+    members = Fields.of(insides.values)
+    inner = _open(members, f"{path}.", depth + 1)
+    names = members.layouts.at(insides.codes).map(Members)
+    is_stored = inner.as_given and not keeps_objects
+    if is_stored and cells.kinds == {dict} and all(map(is_, insides.values, cells.distinct())):
+        own: Coded[Any] = names
+        has_tags = False
+    else:
+        own = combined(partial(_own_cell, is_stored=is_stored), cells, insides, names)
+        has_tags = any(map(_is_enum, cells.distinct(), insides.values))
+    columns = {path: own} | {each: column.at(insides.codes) for each, column in inner.columns.items()}
+    return _Opened(inner.layouts.at(insides.codes), columns, cells is given and not has_tags)
+
+
+def _inside(name: Any, depth: int, value: Any) -> dict[Any, Any]:
+    """Return the fields that a value has, by their names."""
+    if isinstance(value, dict) and depth < MAX_DEPTH and len(value) <= MAX_MEMBERS:
+        if len(value) != 1 or not vocabulary.is_tag(str(name), str(tag := next(iter(value)))):
+            return value
+        inner = value[tag]
+        return inner if isinstance(inner, dict) else {"args": inner if isinstance(inner, list) else [inner]}
+    if type(value) is str and name in URL_NAMES and (url := URL.match(value)):
+        return {"path": url[1]}  # the host says which node was asked
+    if type(value) is list and vocabulary.holds_arguments(str(name)) and _are_arguments(value):
+        return dict(enumerate(value))
+    return _NOTHING
+
+
+def _is_enum(value: Any, inside: dict[Any, Any]) -> bool:
+    return isinstance(value, dict) and inside is not value and inside is not _NOTHING
+
+
+def _own_cell(value: Any, inside: dict[Any, Any], names: Members, *, is_stored: bool) -> Any:
+    if _is_enum(value, inside):
+        return next(iter(value))
+    return names if is_stored and inside is value and type(value) is dict else value
+
+
+def _is_printed(value: Any) -> bool:
+    return type(value) is str and value[-1:] == ")"
+
+
+def _result_of_rust(text: str) -> Any:
+    """Return a `Result` that Rust has printed as it would be in JSON. Any other text stays as it is."""
+    found = RUST_RESULT.fullmatch(text)
+    if found is None:
+        return text
+    inner = found["some"] or found["plain"]
+    try:
+        return {found["variant"]: None if inner in ("None", "()") else json.loads(inner)}
+    except (ValueError, RecursionError):
+        return {found["variant"]: inner}
+
+
+def _are_arguments(values: list[Any]) -> bool:
+    return len(values) <= MAX_ARGUMENTS and not any(isinstance(each, list | dict) for each in values)
