@@ -6,6 +6,7 @@ import json
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
+from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -96,14 +97,18 @@ def _finish(
         _write_summary(campaign, summary, junit)  # in case the shrinking is killed
     if not schedule.stopped and not interrupted():
         try:
-            totals.undone += _explain(campaign, summary["findings"], shrink, schedule.deadline(), tell)
+            totals.undone += _shrink_failing(campaign, summary["findings"], shrink, schedule.deadline(), tell)
         except KeyboardInterrupt:
             tell("Shrinking was interrupted; `splitbrain findings shrink` goes on with it.")
     with interrupts():
+        until = schedule.deadline_of_pages()
         if not schedule.stopped:
             summary = _summary(campaign, schedule, totals)  # with the smaller replays
             _write_summary(campaign, summary, junit)
-        write_pages(campaign.store, summary)
+        if not (schedule.stopped or interrupted()):
+            _write_run_reports(summary["findings"], until, tell)
+        if not write_pages(campaign.store, summary, until):
+            tell("There was no time for the pages of all findings; `splitbrain serve` shows them.")
         if not schedule.stopped:
             # After the last summary, or the campaign would be compared with itself.
             if keep_baseline(campaign, totals.real_runs, renew=new_baseline):
@@ -132,35 +137,43 @@ def _write_summary(campaign: Campaign, summary: Mapping[str, Any], junit: Path |
         write_output(file, render_campaign_junit(summary), JUNIT)
 
 
-def _explain(
+def _shrink_failing(
     campaign: Campaign,
     findings: Iterable[Mapping[str, Any]],
     shrink: Shrink,
     deadline: float,
     tell: Callable[[str], object],
 ) -> list[Undone]:
-    """Shrink the findings that showed in a campaign where useful, and write a report on one run of each.
+    """Shrink the findings that showed in a campaign where useful. Those of seeded bugs are not shrunk.
 
-    Findings of seeded bugs are not shrunk, and at most `MAX_FINDINGS` are handled. Returns those for whose
-    shrinking there was no time before the monotonic `deadline`.
+    Returns those for whose shrinking there was no time before the monotonic `deadline`.
     """
-    failing = [finding for finding in findings if finding["change"] in FAILING]
-    failing.sort(key=lambda finding: finding["state"] == "seeded")
     due = {}
-    for finding in failing[:MAX_FINDINGS]:
+    for finding in _first_failing(findings):
         # The time of an earlier night may not have sufficed, and a small run is soon shown to be gone.
         is_small = Path(finding["replay"]).parent == campaign.store / SMALLEST
         has_shown_again = finding["id"] in finding["nights"][-1]["showed"]
         is_due = (has_shown_again or not is_small) if finding["simulated"] else finding["wanting"]
         if is_due and finding["state"] != "seeded":
             due[finding["id"]] = finding["in_campaign"]["run"]
-    undone = shrink_findings(campaign, due, shrink, deadline, tell)
+    return shrink_findings(campaign, due, shrink, deadline, tell)
+
+
+def _first_failing(findings: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    failing = [finding for finding in findings if finding["change"] in FAILING]
+    return sorted(failing, key=lambda finding: finding["state"] == "seeded")[:MAX_FINDINGS]
+
+
+def _write_run_reports(
+    findings: Iterable[Mapping[str, Any]], deadline: float, tell: Callable[[str], object]
+) -> None:
+    """Write a report on one run of each finding that showed, until the monotonic `deadline`."""
+    failing = _first_failing(findings)
     if failing:
         tell("Writing the report")
-    for finding in failing[:MAX_FINDINGS]:
+    for finding in failing:
         try:
-            if run := finding["in_campaign"]["run"]:
+            if (run := finding["in_campaign"]["run"]) and monotonic() < deadline:
                 write_report(RunDirectory(Path(run)))
         except UsageError as error:  # the finding is reported regardless
             tell(f"{finding['id']}: {error}")
-    return undone

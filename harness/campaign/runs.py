@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from .plan import Test
 
 
-@dataclass(frozen=True, repr=False)  # Dask logs the arguments of a task that fails
+@dataclass(frozen=True, repr=False)  # it holds secrets, and may be logged as the argument of a task
 class Runs:
     """Describes all possible runs of a campaign, as plain data that can be sent to a worker.
 

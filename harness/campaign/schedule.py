@@ -54,6 +54,8 @@ Any others wait for later batches.
 """
 REPORT_SHARE, MOST_REPORT_SECONDS = 0.04, 120.0
 """The share of `hours` that is kept for the last simulated runs and the report, and its upper limit."""
+LEAST_PAGES_SECONDS = 10.0
+"""The pages of findings and runs get this long even if the last run has ended late."""
 REPLAY_SHARE, MARKED_SEEDS_SHARE, SHRINK_SHARE = 0.3, 0.25, 0.25
 """The largest shares of `hours` for replaying earlier findings, for the seeds of marks, and for shrinking."""
 FOLLOW_UP_SHARE = 0.05
@@ -192,6 +194,10 @@ class Schedule:
     def deadline(self, share: float = 1.0) -> float:
         """Return by when on the clock work has to end that begins now, and may take a `share` of `hours`."""
         return self._clock() + min(share * (self._most_seconds or inf), self._seconds_until_report)
+
+    def deadline_of_pages(self) -> float:
+        """Return by when on the clock the pages of findings and runs must end, if they begin now."""
+        return self._clock() + max(LEAST_PAGES_SECONDS, (self._most_seconds or inf) - self.seconds_used)
 
     @property
     def _seconds_until_report(self) -> float:

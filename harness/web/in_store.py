@@ -14,7 +14,9 @@ import os
 import re
 from contextlib import suppress
 from html import escape, unescape
+from math import inf
 from pathlib import PurePosixPath
+from time import monotonic
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, unquote
 
@@ -39,8 +41,10 @@ FILES = {
 }
 
 
-def write_pages(store: Path, summary: Mapping[str, Any]) -> None:
+def write_pages(store: Path, summary: Mapping[str, Any], deadline: float = inf) -> bool:
     """Write the pages of a campaign whose summary is stored, of its findings, and of their reported runs.
+
+    After the monotonic `deadline`, only the campaign's own page is made. Return whether all were.
 
     Raises:
         UsageError: the campaign's page can't be written.
@@ -53,7 +57,8 @@ def write_pages(store: Path, summary: Mapping[str, Any]) -> None:
         run = each["in_campaign"]["run"]
         if run and os.path.isfile(f"{run}/{REPORT}"):  # noqa: PTH113  it never raises
             addresses.append(f"/run/{quote(os.path.relpath(run, store))}")
-    pages = {address: page for address in addresses[1:] if (page := site.page(address)).is_ok}
+    made = {address: site.page(address) for address in addresses[1:] if monotonic() < deadline}
+    pages = {address: page for address, page in made.items() if page.is_ok}
     written = {own, *pages}
     text = render_campaign_page(summary)
     replace_file(store / _file_of(own), _linked(text, own, written, store))
@@ -61,6 +66,7 @@ def write_pages(store: Path, summary: Mapping[str, Any]) -> None:
         with suppress(UsageError):  # the campaign's result stands without it
             content = page.download or _linked(page.text, address, written, store)
             replace_file(store / _file_of(address), content)
+    return made.keys() == set(addresses[1:])
 
 
 def renew_finding_page(store: Path, finding: str) -> None:

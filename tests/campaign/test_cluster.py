@@ -12,8 +12,10 @@ from collections import Counter
 import pytest
 from distributed import Client, LocalCluster
 
+from splitbrain.campaign import plan
 from splitbrain.campaign.execute import conduct, open_campaign
 from splitbrain.campaign.journal import read_runs
+from splitbrain.campaign.runs import Runs
 from splitbrain.campaign.summary import summarise
 from splitbrain.errors import UsageError
 from splitbrain.main import main
@@ -71,6 +73,11 @@ def test_a_slice_whose_worker_is_lost_keeps_the_failures_that_it_has_reported(cl
     first, second = (run for run in read_runs(campaign.folder) if not run.is_follow_up)
     assert (first.seed, first.verdict, second.seed) == (0, "invalid", 1)
     assert is_run(campaign.store / first.where)
+
+
+def test_the_argument_of_a_task_shows_no_setting(tmp_path):
+    test = plan.Test(system="kv", on="sim", settings=("password=hunter-2",))
+    assert "hunter-2" not in repr(Runs((test,), 0, {}, tmp_path, secrets={"password": "hunter-2"}))
 
 
 @pytest.mark.slow

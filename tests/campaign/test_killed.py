@@ -183,7 +183,7 @@ def test_a_campaign_that_is_stopped_while_it_shrinks_has_its_reports(tmp_path, m
 
     volatile = Path(__file__).parents[2] / "docs/examples/volatile.py"
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(results, "_explain", stop)
+    monkeypatch.setattr(results, "_shrink_failing", stop)
     Path("night.toml").write_text(f'runs = 3\nseed = 0\n[[tests]]\nsystem = "{volatile}:Volatile"\n')
     words = ["campaign", "night.toml", "--jobs=1", "--allow", str(volatile), "--junit=copy.xml"]
     with suppress(SystemExit):  # which stands for a kill
