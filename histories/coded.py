@@ -23,7 +23,18 @@ from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from splitbrain.kernels.runtime import kernel
 
-from .columns import Column, column, counting, filled, number_rows, picked, places_in_order, put, zeros
+from .columns import (
+    Column,
+    column,
+    counting,
+    filled,
+    number_rows,
+    picked,
+    places_in_order,
+    put,
+    run_starts,
+    zeros,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Iterator
@@ -47,7 +58,8 @@ class Coded(Sequence[Value]):
     @staticmethod
     def of(cells: Sequence[Made]) -> Coded[Made]:
         """Return any cells, with one code for equal texts, integers or flags."""
-        return Coded.by_keys(cells, keys_of(cells))
+        keys = keys_of(cells)
+        return Coded.apart(cells) if isinstance(keys, range) else Coded.by_keys(cells, keys)
 
     @staticmethod
     def by_keys(cells: Sequence[Made], keys: Sequence[Any]) -> Coded[Made]:
@@ -124,7 +136,8 @@ class Coded(Sequence[Value]):
     def at(self, places: Column) -> Coded[Value]:
         if len(self.values) == 1:
             return Coded.same(self.values[0], len(places))
-        return Coded(picked(self.codes, places), self.values)
+        are_all = len(places) == len(self) > 0 and places[0] == 0 and len(run_starts(places)) == 1
+        return self if are_all else Coded(picked(self.codes, places), self.values)
 
     def at_or_none(self, places: Column) -> Coded[Any]:
         """Return the cells at some places, and None for each place that is `NOWHERE`."""
@@ -147,6 +160,8 @@ class Coded(Sequence[Value]):
         different = Coded.by_keys(cells.values, cells.values)
         if len(different.values) == len(cells.values):
             return cells
+        if len(different.values) == 1:
+            return Coded.same(different.values[0], len(cells))
         return Coded(picked(different.codes, cells.codes), different.values, is_compact=True)
 
     def where(self, test: Callable[[Value], object]) -> array[int]:
@@ -179,14 +194,15 @@ class Coded(Sequence[Value]):
 def keys_of(cells: Sequence[Any]) -> Sequence[Hashable]:
     """Return stand-ins that are equal for cells that may share a code.
 
-    A list or a float shares none. A class says with `is_shared` that its equal objects may.
+    A list or a float shares none, and cells that are all like that get a range. A class says with
+    `is_shared` that its equal objects may share one.
     """
     kinds = set(map(type, cells))
     shared = {kind for kind in kinds if kind in NEVER_EQUAL or hasattr(kind, "is_shared")}
     if kinds <= shared or (kinds - shared == {bool} and int not in kinds):
         return cells
     if bool not in kinds and not shared:
-        return [object() for _ in cells]
+        return range(len(cells))
     return [
         cell if type(cell) in shared else (bool, cell) if type(cell) is bool else object() for cell in cells
     ]
@@ -194,7 +210,10 @@ def keys_of(cells: Sequence[Any]) -> Sequence[Hashable]:
 
 def combined(rule: Callable[..., Made], *columns: Coded[Any]) -> Coded[Made]:
     """Return the result of a rule for each row of some columns. It runs once for rows with equal codes."""
-    first, *others = [each for each in columns if len(each.values) > 1] or columns[:1]
+    varying = [each for each in columns if len(each.values) > 1]
+    if not varying:
+        return columns[0].map(lambda first: rule(first, *(each[0] for each in columns[1:])))
+    first, *others = varying
     codes, firsts = number_rows(first.codes)
     for other in others:
         _append_digit(codes, other.codes, len(other.values))

@@ -18,7 +18,9 @@ if TYPE_CHECKING:
 
 RECORDS_PER_BATCH = 2000
 MAX_REMEMBERED = 1 << 17
-"""So many different values of a field are looked up when it has one again. An id never comes again."""
+"""So many different values of a field are looked up when it has one again."""
+MIN_UNIQUE = 1000
+"""If a batch of so many cells repeats none, they are ids or times, which are not looked up."""
 
 
 class _Growing:
@@ -39,23 +41,25 @@ class _Growing:
 
     def _extend(self, batch: Coded[Any]) -> None:
         stored = len(self._values)
-        if isinstance(self._values, Dates):  # they seldom come again
+        keys = range(0) if isinstance(self._values, Dates) else keys_of(batch.values)
+        if isinstance(keys, range) or len(keys) == len(batch) >= MIN_UNIQUE:
             codes = column(range(stored, stored + len(batch.values)))
             self._values.extend(batch.values)
         else:
             known = self._known
             if len(known) > MAX_REMEMBERED:
                 known.clear()
-            keys = keys_of(batch.values)
             new = {key: value for key, value in zip(keys, batch.values, strict=True) if key not in known}
             known.update(zip(new, count(stored)))
             codes = column([*map(known.__getitem__, keys)])
-            self._values.extend(new.values())
+            self._values.extend([*new.values()])
         self._codes += picked(codes, batch.codes)
 
     def whole(self, length: int) -> Coded[Any]:
         self.add(length, Coded.same(None, 0))
         self._known.clear()
+        if len(self._values) == 1:
+            return Coded.same(self._values[0], length)
         return Coded(self._codes, self._values, is_compact=True)
 
 
@@ -104,10 +108,13 @@ class Filling:
         self._late.append((numbers, path))
 
     def table(self) -> Table:
+        """Return the table, which takes the columns over."""
         layouts = self._layouts.whole(len(self))
         for numbers, path in self._late:
             places = column(numbers)
             longer = layouts.at(places).map(lambda paths, last=path: (*paths, last))  # type: ignore[misc]
             layouts = Coded.merged(len(self), [(column(range(len(self))), layouts), (places, longer)])
         cells = {path: growing.whole(len(self)) for path, growing in self._columns.items()}
-        return Table(self.sources, self._lines, layouts.compact(), cells)
+        self._layouts = _Growing()
+        self._columns.clear()
+        return Table(self.sources, self._lines, layouts.unified(), cells)

@@ -175,8 +175,8 @@ class Log:
         table = self.table
         translation = Translation(table, self.reading, self._data_types, is_log=self.format == "log")
         timeline = translation.timeline
-        completions = list(translation.completions())
-        written = drafted(self.source, timeline, list(translation.invocations()), completions)
+        invocations, completions = translation.entries()
+        written = drafted(self.source, timeline, invocations, completions)
         remarks = [*translation.remarks, *make_checkable(written, completions, translation.layouts)]
         self._origins = origins = Origins(timeline, written)
         if any(layout.unread for layout in translation.layouts.values()):

@@ -17,7 +17,6 @@ import json
 import re
 from functools import partial
 from itertools import chain, repeat
-from operator import is_
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..coded import Coded, combined, first_given
@@ -94,12 +93,13 @@ def _open_member(name: Any, given: Coded[Any], path: str, depth: int, *, keeps_o
         cells = cells.map(lambda cell: _result_of_rust(cell) if _is_printed(cell) else cell)
     if name not in URL_NAMES and not any(issubclass(kind, dict | list) for kind in cells.kinds):
         return _Opened(Coded.same((), len(cells)), {path: cells}, as_given=True)
-    insides = cells.map(partial(_inside, name, depth))
+    are_plain = _are_plain_objects(name, depth, cells)
+    insides = cells.compact() if are_plain else cells.map(partial(_inside, name, depth))
     members = Fields.of(insides.values)
     inner = _open(members, f"{path}.", depth + 1)
     names = members.layouts.at(insides.codes).map(Members)
     is_stored = inner.as_given and not keeps_objects
-    if is_stored and cells.kinds == {dict} and all(map(is_, insides.values, cells.distinct())):
+    if is_stored and are_plain:
         own: Coded[Any] = names
         has_tags = False
     else:
@@ -107,6 +107,14 @@ def _open_member(name: Any, given: Coded[Any], path: str, depth: int, *, keeps_o
         has_tags = any(map(_is_enum, cells.distinct(), insides.values))
     columns = {path: own} | {each: column.at(insides.codes) for each, column in inner.columns.items()}
     return _Opened(inner.layouts.at(insides.codes), columns, cells is given and not has_tags)
+
+
+def _are_plain_objects(name: Any, depth: int, cells: Coded[Any]) -> bool:
+    """Return whether all cells are objects whose fields are just their members."""
+    if cells.kinds != {dict}:
+        return False
+    examples = dict(zip(map(tuple, cells.distinct()), cells.distinct(), strict=True))
+    return all(_inside(name, depth, example) is example for example in examples.values())
 
 
 def _inside(name: Any, depth: int, value: Any) -> dict[Any, Any]:

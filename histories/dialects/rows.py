@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ..answers import TRANSFER
 from ..builder import NEMESIS
 from ..coded import Coded, combined, is_given, together
-from ..columns import picked
+from ..columns import counting, picked
 from ..errors import HOW_TO_CONVERT, Caveat, Doubt
 from ..readers.clients import Clients
 from ..readers.spellings import Group, settle_spellings
@@ -177,10 +177,9 @@ class RowMaker:
         columns: dict[str, Any] = {}
         for name in NAMES:
             having = [(part.places, part.cells[name][0]) for part in parts if name in part.cells]
-            faults = (
-                [(places := fates.where(FAULT.__eq__), rows.process.at(places))] if name == "process" else []
-            )
-            columns[name] = Coded.merged(len(rows), [*having, *faults])
+            if having:
+                others = [(counting(len(rows)), rows.process)] if name == "process" else []
+                columns[name] = Coded.merged(len(rows), [*others, *having])
         return replace(rows, **columns), remarks
 
     def _values(
@@ -197,8 +196,8 @@ class RowMaker:
             return combined(rule, *columns) if paths else nothing, nothing
 
         found = {}
-        if roles["client"]:
-            found["process"] = (self._clients.at(numbers), cells(roles["client"], _first)[1])
+        if len(roles["client"]) == 1 and str in table.spellings(roles["client"][0]).kinds:
+            found["process"] = cells(roles["client"], _first)
         if roles["key"]:
             found["key"] = cells(roles["key"], _key)
         if self._is_whole or meaning == "invoke":

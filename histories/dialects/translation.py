@@ -6,6 +6,7 @@ Each rule is applied to all the entries of one function that began or ended in t
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..builder import FINAL_MARKS, NEMESIS, show
@@ -122,7 +123,15 @@ class Translation:
         are_faults = all(process == NEMESIS for process in rows.process.distinct())
         return are_faults or (is_plain and not self._layout(function).fields["version"])
 
-    def invocations(self) -> Iterator[Entries]:
+    def entries(self) -> tuple[list[Entries], list[Entries]]:
+        """Return the invocations and the completions. The timeline's rows then give up their values."""
+        both = list(self._all_invocations()), list(self._all_completions())
+        rows = self.timeline.rows
+        nothing = rows.same(None)
+        self.timeline.rows = replace(rows, outcome=nothing, key=nothing, value=nothing, result=nothing)
+        return both
+
+    def _all_invocations(self) -> Iterator[Entries]:
         rows = self.timeline.rows
         every = self.timeline.pairs.places_of(BEGINS, INTERRUPTS)
         for function, places in rows.function.at(every).groups():
@@ -156,7 +165,7 @@ class Translation:
         )
         return if_absent.map(lambda is_set: "cas" if is_set else name), arguments
 
-    def completions(self) -> Iterator[Entries]:
+    def _all_completions(self) -> Iterator[Entries]:
         rows = self.timeline.rows
         every = self.timeline.pairs.places_of(ENDS, STRAYS)
         doubted = self.timeline.doubts

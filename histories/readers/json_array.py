@@ -76,7 +76,7 @@ class Window:
         objects = parse_plain([beginning + piece.encode(errors="surrogatepass") for piece in pieces])
         if not objects:
             return []
-        steps = (piece.count("\n") + following[0].count("\n") for piece in pieces)
+        steps = map(following[0].count("\n").__add__, map(str.count, pieces, repeat("\n")))
         lines = accumulate(steps, initial=self.line + following[1].count("\n"))
         self.advance(self.start + sum(map(len, pieces)) + len(pieces) * len(following[0]))
         return list(map(tuple.__new__, repeat(Entry), zip(lines, objects, strict=False)))

@@ -146,6 +146,14 @@ def test_a_bare_argument_among_lists_of_them_is_refused(write):
         splitbrain.load_history(write("".join(f"{json.dumps(row)}\n" for row in rows)))
 
 
+@pytest.mark.parametrize("number", [2**63, 2**64 + 1, -(2**63) - 1, 10**30 + 1, [2**64 + 1]])
+@pytest.mark.parametrize("separators", [(",", ":"), (", ", ": ")])
+def test_long_numbers_in_nested_lines_stay_exact(number, separators, write):
+    row = {"client": 0, "request": {"op": "put", "value": number}, "start": 1, "end": 2}
+    (put,) = read_history(write(f"{json.dumps(row, separators=separators)}\n"))
+    assert repr(put.value) == repr(number)
+
+
 def test_equal_cells_share_no_list(write):
     one, other = splitbrain.load_history(
         write('client,op,value,start,end\n0,put,"[1]",1,2\n0,put,"[1]",3,4\n')
