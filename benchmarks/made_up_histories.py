@@ -1,4 +1,4 @@
-"""The histories of `checks.py` and `compare.py`: those of correct systems, with clients that overlap."""
+"""The histories of the benchmarks: those of correct systems, with clients that overlap."""
 
 from __future__ import annotations
 
@@ -67,6 +67,29 @@ def register(operations: int, clients: int, *, unique: bool = False, seed: int =
         return {}
 
     return _played(choose, serve, operations, clients, 0.05 * unique, seed=seed)
+
+
+def key_value(operations: int) -> Iterator[Line]:
+    """A store with five clients, unique values and time stamps. A key is in use for 1,500 operations."""
+    held: dict[str, int] = {}
+    numbers = count(1)
+
+    def choose(random: Random) -> Line:
+        number = next(numbers)
+        key = f"cart:{number // 500 + random.randrange(3)}"
+        is_write = random.random() < 0.4
+        return {"f": "write" if is_write else "read", "key": key, "value": number if is_write else None}
+
+    def serve(call: Line) -> Line:
+        if call["f"] == "write":
+            held[call["key"]] = call["value"]
+        return {"value": held.get(call["key"])}
+
+    clock = Random(0)
+    now = 0
+    for line in _played(choose, serve, operations, 5, seed=0):
+        now += 1000 * clock.randrange(5, 500)
+        yield {"time": now, **line}
 
 
 def container(name: str, operations: int, crashed: float, *, seed: int = 0) -> Iterator[Line]:

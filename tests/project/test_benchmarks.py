@@ -15,6 +15,7 @@ IN_CI = {
     "checks": "--only ^1,000.op|^kv.0.correct|^echo --seeds 1",
     "findings": "quorum-kv --failures 1",
     "invalid_memory": "2000",
+    "log_forms": "--operations 300 --rounds 1",
     "matrix": "kv --on sim --seeds 2",
     "programs": "Datagrams Maelstrom --seeds 1",
     "rates": "kv --tries 1 --seeds 2 --jobs 1",
