@@ -52,8 +52,14 @@ def question_before_converting(history: History, options: CheckOptions) -> tuple
 def why_edn_would_differ(history: History, options: CheckOptions) -> str:
     """Return why a history would get another verdict in Jepsen's format, or "".
 
-    That format has no way to say that a compare-and-set found another value, other than `:fail`.
+    That format has no way to say that a compare-and-set found another value, other than `:fail`. Nor can
+    it give a key to only some operations.
     """
+    if history.keyed and None in history.keys:
+        return (
+            "In EDN, either all operations have a key or none has, and this history has both kinds. "
+            "Convert it to .jsonl instead."
+        )
     if not history.unapplied:
         return ""
     status = array("q", history.status)

@@ -6,6 +6,7 @@ import pytest
 
 from splitbrain.histories import build_history, read_history
 from splitbrain.histories.writing import FORMS
+from splitbrain.main import main
 
 VALUES = {
     "write": [1, "a b", None, [1, [2]], "ä\n"],
@@ -89,3 +90,15 @@ def test_what_is_written_is_read_again(ending, keyed, tmp_path):
             assert [each.result for each in again if each.status == "ok"] == [
                 each.result for each in certain if each.status == "ok"
             ]
+
+
+def test_a_history_in_which_only_some_operations_have_a_key_is_not_written_as_edn(write, tmp_path, capsys):
+    file = write(
+        '{"process": 0, "type": "invoke", "f": "grant", "value": 5}\n'
+        '{"process": 0, "type": "ok", "f": "grant", "value": 1}\n'
+        '{"process": 0, "type": "invoke", "f": "read", "key": "x", "value": null}\n'
+        '{"process": 0, "type": "ok", "f": "read", "key": "x", "value": null}\n'
+    )
+    assert main(["convert", str(file), str(tmp_path / "out.edn")]) == 64
+    assert "has both kinds" in " ".join(capsys.readouterr().err.split())
+    assert not (tmp_path / "out.edn").exists()
