@@ -25,9 +25,10 @@ or more is skipped through too, and `explore` makes every fourth case such an ou
   sleeps has the same effect.
 - The kernel's TCP timers, such as keep-alives, run in real time. Nagle's algorithm is switched off, and after
   a fault nothing is skipped until TCP has sent again what was lost.
-- A program that reads the true time past the C library, and also the shifted time through it, is not noticed.
-  Nor is a timer that it sets with a system call of its own making, unless that is an alarm for which it then
-  waits in `pause` or the like.
+- With glibc on x86-64, the kernel's vDSO gives the shifted time too (`agent/clock/one_clock.c`). A program
+  that reads the processor's cycle counter, or makes the system call for the time by itself, gets the true
+  one. That is noticed only if it never reads the shifted one. Nor is a timer noticed that it sets with a
+  system call of its own making, unless that is an alarm for which it then waits in `pause` or the like.
 - Time is not skipped while a test command runs, or in the final reads of `set` and `queue`.
 - A node restarts in true time. Skipping resumes before the node is up only if the node has used two thirds of
   its `startup`, or has failed three times in a row, as a server does that waits for the lock of its killed

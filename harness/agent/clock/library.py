@@ -27,7 +27,7 @@ FLAGS = (
 )
 """Nothing is linked, so that the library also loads in an image with an older glibc, or with musl.
 `dlopen` in `sleepers.c` needs the sibling calls."""
-SHIM = ("setting.c", "shim.c", "sleepers.c", "files.c", "waits.c", "timers.c")
+SHIM = ("setting.c", "shim.c", "sleepers.c", "files.c", "waits.c", "timers.c", "one_clock.c")
 LIBRARY = "clocks.so"
 
 VDSO = "clock-vdso.so"

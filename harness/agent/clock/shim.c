@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
 
@@ -48,9 +49,12 @@ static void *find_next(const char *name) {
     if (!next)                                                                                                         \
     next = (__typeof__(&name))find_next(#name)
 
+/* The C library's `syscall`, once the kernel's vDSO gives the shifted time too (`one_clock.c`). */
+static long (*kernel_call)(long, ...);
+
 static int true_clock(clockid_t clock, struct timespec *time) {
     NEXT(clock_gettime);
-    return next(clock, time);
+    return kernel_call ? kernel_call(SYS_clock_gettime, clock, time) : next(clock, time);
 }
 
 static const struct setting *setting(void) {
@@ -94,13 +98,16 @@ static void substitute_vdso(void) {
     }
 }
 
-static void adopt_alarm(void); /* in `timers.c` */
+static void take_over_vdso(void); /* in `one_clock.c` */
+static void adopt_alarm(void);    /* in `timers.c` */
 
 __attribute__((constructor)) static void find_clocks(void) {
     clocks = map("SPLITBRAIN_CLOCK", NULL, PROT_READ);
     evidence = map("SPLITBRAIN_CLOCK_READ", NULL, PROT_READ | PROT_WRITE);
     read_under = evidence ? &evidence->read_under : NULL;
-    substitute_vdso();
+    take_over_vdso();
+    if (!kernel_call)
+        substitute_vdso();
     adopt_alarm();
 }
 

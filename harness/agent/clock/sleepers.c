@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <sys/syscall.h>
 
 /* While time is skipped, it passes at most this many times as fast as the true one. */
 #define MAX_SPEED 500

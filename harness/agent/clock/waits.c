@@ -362,6 +362,12 @@ long syscall(long number, ...) {
     va_end(arguments);
     if (number == SYS_clock_gettime && a[1] && (is_wall(a[0]) || is_steady(a[0])))
         return own_clock(a[0], (struct timespec *)a[1]);
+    if (number == SYS_gettimeofday)
+        return own_gettimeofday((struct timeval *)a[0], (struct timezone *)a[1]);
+#ifdef SYS_time
+    if (number == SYS_time)
+        return time((time_t *)a[0]);
+#endif
     int command = number == SYS_futex ? a[1] & COMMAND : -1;
     const struct timespec *deadline = (const struct timespec *)a[3];
     long result;
