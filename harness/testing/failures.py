@@ -85,6 +85,6 @@ class Inconclusive(SimulationFailure):
 class IdleStep(Inconclusive, UserWarning):
     """A warning that a step of a `Cluster` did nothing, so that the test shows less than it says.
 
-    It is raised as an error if a fault never began. To fail the other tests too, run
-    pytest with `-W error::splitbrain.testing.IdleStep`.
+    It is raised as an error if a fault never came, or if the only faults were rules that met no message.
+    To fail the other tests too, run pytest with `-W error::splitbrain.testing.IdleStep`.
     """

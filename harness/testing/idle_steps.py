@@ -46,7 +46,7 @@ class Place(NamedTuple):
 class Steps:
     """Collects the steps of a test that may have no effect, so that the test can be warned of them.
 
-    An example is a call of `drop` that no message ever matches.
+    An example is a kill of a node that is down.
     """
 
     def __init__(self) -> None:
@@ -64,6 +64,10 @@ class Steps:
         found = {place: sentence for place, why_idle in self._steps if (sentence := why_idle())}
         return list(found.items())
 
+    def are_all_idle(self) -> bool:
+        """Return whether none of the steps did anything."""
+        return all(why_idle() for _, why_idle in self._steps)
+
 
 def why_fault_never_came(fault: Occurrence) -> str:
     """Return why a fault that waited for a trigger did not begin, or "" if it did or had no trigger."""
@@ -76,10 +80,18 @@ def why_fault_never_came(fault: Occurrence) -> str:
     return f"The trigger {trigger.effect!r} of the fault {name} never fired."
 
 
-def why_fault_was_idle(
-    fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord], *, is_real: bool
+def why_real_fault_did_not_work(
+    fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord]
 ) -> str:
-    """Return why a fault did nothing, or "". `down` are the nodes that were down when the test began it."""
+    """Return why a fault on real processes had no effect although its nodes were up, or ""."""
+    has_failed = fault.injection is not None and fault.took_effect is False
+    if not has_failed or why_fault_was_idle(fault, down, nodes):
+        return ""
+    return f"The fault {fault.entry.fault} had no effect. {fault.error or ''}".rstrip()
+
+
+def why_fault_was_idle(fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord]) -> str:
+    """Return why a fault was needless, or "". `down` are the nodes that were down when the test began it."""
     name = fault.entry.fault
     trigger = fault.entry.when
     if fault.began is None or fault.injection is None:
@@ -91,11 +103,7 @@ def why_fault_was_idle(
         missed = list(fault.nodes)
     else:
         missed = []
-    if missed:
-        return f"The fault {name} did nothing to {' and '.join(missed)}, which was down."
-    if is_real and fault.took_effect is False:  # a simulated fault can't fail to work
-        return f"The fault {name} had no effect. {fault.error or ''}".rstrip()
-    return ""
+    return f"The fault {name} did nothing to {' and '.join(missed)}, which was down." if missed else ""
 
 
 def _has_started(node: NodeRecord, fault: Occurrence) -> bool:

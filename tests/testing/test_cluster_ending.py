@@ -111,6 +111,16 @@ def kill_twice(cluster):
     cluster.power_cut("acceptor1")
 
 
+def drop_beside_a_kill(cluster):
+    cluster.kill("acceptor1")
+    cluster.drop("accept", source="acceptor1")
+
+
+def duplicate_from_each_node(cluster):
+    for node in cluster.nodes:
+        cluster.duplicate("accept", source=node)
+
+
 def slow_down_a_dead_node(cluster):
     cluster.kill("acceptor1")
     cluster.begin("slow-disk", "acceptor1", delay=1)
@@ -119,8 +129,8 @@ def slow_down_a_dead_node(cluster):
 @pytest.mark.parametrize(
     ("step", "said"),
     [
-        (lambda cluster: cluster.hold("accept", source="acceptor1"), "met no message"),
-        (lambda cluster: cluster.drop("propse_ok", dest="clients"), "met no message"),
+        (drop_beside_a_kill, "met no message"),
+        (duplicate_from_each_node, "met no message"),
         (lambda cluster: cluster.exchange("accept"), "met no message"),
         (lambda cluster: cluster.keep_busy([]), "sent no operation"),
         (kill_twice, "did nothing to acceptor1"),
@@ -135,6 +145,23 @@ def test_a_step_that_did_nothing_is_named_with_its_line(step, said):
         cluster.check()
     last_line = max(line for *_, line in step.__code__.co_lines() if line)
     assert [(each.filename, each.lineno) for each in caught] == [(__file__, last_line)]
+
+
+@pytest.mark.filterwarnings("ignore::splitbrain.testing.IdleStep")
+@pytest.mark.parametrize(
+    "step",
+    [
+        lambda cluster: cluster.hold("accept", source="acceptor1"),
+        lambda cluster: cluster.drop("propse_ok", dest="clients"),
+        lambda cluster: cluster.duplicate("accept", source="acceptor1"),
+    ],
+)
+def test_a_test_fails_if_its_only_fault_met_no_message(step):
+    cluster = Cluster("paxos").start()
+    step(cluster)
+    cluster.call("propose", "k", "A")
+    with pytest.raises(IdleStep, match=r"met no message\. So the test shows nothing about it"):
+        cluster.check()
 
 
 def test_steps_that_took_effect_get_no_warning():

@@ -7,7 +7,7 @@ import pytest
 from splitbrain.errors import UsageError
 from splitbrain.simulation.simulate import simulate
 from splitbrain.systems import Node
-from splitbrain.testing import Cluster, ViolationFound
+from splitbrain.testing import Cluster, IdleStep, ViolationFound
 
 
 def writes():
@@ -210,6 +210,6 @@ def test_any_type_can_be_chosen_if_the_handlers_do_not_tell_which_there_are():
         def serve_any(self, request, operation):
             self.answer(request)
 
-    with Cluster(Dispatching) as cluster:
+    with pytest.raises(IdleStep, match="drop anything met no message"), Cluster(Dispatching) as cluster:
         assert cluster.message_types is None
         cluster.drop("anything")

@@ -160,7 +160,8 @@ class Messages(Waiting):
         rule = Rule(action, choice)
         self._network.messages.rules.insert(0, rule)
         applied = self._network.messages.applied
-        self._steps.watch(lambda: "" if rule in applied else f"The rule to {action} {choice} met no message.")
+        steps = self._steps if action == "pass" else self._message_faults
+        steps.watch(lambda: "" if rule in applied else f"The rule to {action} {choice} met no message.")
         if action in SPANS:
             receivers = tuple(node for node in choice.destinations if node != CLIENTS)
             self._begin_span(rule, SPANS[action], receivers or tuple(choice.sources) or self.nodes)
