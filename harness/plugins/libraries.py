@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import platform
 import re
 import sys
 from contextlib import suppress
@@ -12,8 +13,9 @@ from hashlib import sha256
 from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from ..agent.digests import digest_of_file
 from .allowed_code import code_files
 from .siblings import imports_of, is_installed
 
@@ -37,38 +39,78 @@ def imported_distributions(files: Collection[Path]) -> list[metadata.Distributio
     return [found[name] for name in sorted(found)]
 
 
-def library_digests(files: Collection[Path]) -> dict[str, str]:
-    """Return a digest of each library that some files import, and of all that those always require.
+class LibraryDigests(NamedTuple):
+    """The digests of the libraries that some files use, by name."""
+
+    everywhere: dict[str, str]
+    """Those that the files import or that these always require. Each machine must have them."""
+    where_present: dict[str, str]
+    """Those that only some platforms require, and the compiled modules of the user's own libraries."""
+
+
+def library_digests(files: Collection[Path]) -> LibraryDigests:
+    """Return a digest of each library that some files import, and of all that those require.
 
     A version is not enough, since people install their own libraries anew without changing that. So the
     Python source of an imported library is read, and for a required one the digests that pip has recorded.
-    Compiled files are left out.
+    Compiled modules count only if their library came from no package index. There a version stands for one
+    source, which each machine may have compiled to other bytes.
     """
     providers = cache(metadata.packages_distributions)
     digests: dict[str, str] = {}
+    optional: dict[str, str] = {}
     distributions: list[metadata.Distribution] = []
     seen = _imported_names(files)
     waiting = list(seen)
     while waiting:
         name = waiting.pop()
-        sources = _sources_of(name)
-        if sources is None or any(file.resolve() in files for file in sources):
+        modules = _modules_of(name)
+        if modules is None or any(file.resolve() in files for file in modules):
             continue
-        digests[name] = _digest(sha256(file.read_bytes()).hexdigest() for file in sources)
+        sources = [file for file in modules if file.suffix == ".py"]
+        digests[name] = _digest(map(digest_of_file, sources))
         provided = _distributions_of(name, providers)
         distributions += provided
+        if not provided or any(map(_is_users_own, provided)):
+            optional |= _compiled_modules(name, modules)
         if not provided:  # nothing else says what it requires
             waiting += (further := _imported_names(sources) - seen)
             seen |= further
-    followed = set()
-    while distributions:
-        distribution = distributions.pop()
-        if (name := distribution.name) not in followed and name != "splitbrain":
-            followed.add(name)
-            recorded = _RECORDED_SOURCE.findall(distribution.read_text("RECORD") or "")
-            digests[name] = _digest([digests.get(name, ""), distribution.version, *recorded])
-            distributions += _required_by(distribution)
-    return digests
+    required = _with_requirements(distributions, _required_by)
+    for name, distribution in _with_requirements(distributions, _perhaps_required_by).items():
+        recorded = _RECORDED_SOURCE.findall(distribution.read_text("RECORD") or "")
+        digest = _digest([digests.get(name, ""), distribution.version, *recorded])
+        (digests if name in required else optional)[name] = digest
+        if _is_users_own(distribution):
+            optional |= _compiled_modules(name, (Path(file.locate()) for file in distribution.files or ()))
+    return LibraryDigests(digests, optional)
+
+
+def _with_requirements(
+    distributions: Iterable[metadata.Distribution],
+    required_by: Callable[[metadata.Distribution], list[metadata.Distribution]],
+) -> dict[str, metadata.Distribution]:
+    """Return some distributions and all that they require in turn, by name, except for splitbrain."""
+    found = {}
+    waiting = list(distributions)
+    while waiting:
+        distribution = waiting.pop()
+        if (name := distribution.name) not in found and name != "splitbrain":
+            found[name] = distribution
+            waiting += required_by(distribution)
+    return found
+
+
+def _is_users_own(distribution: metadata.Distribution) -> bool:
+    """Return whether pip has installed a distribution from a folder, a file or a URL, and not an index."""
+    is_from_conda = (distribution.read_text("INSTALLER") or "").strip() == "conda"
+    return distribution.read_text("direct_url.json") is not None and not is_from_conda
+
+
+def _compiled_modules(library: str, files: Iterable[Path]) -> dict[str, str]:
+    """Return the digest of each compiled module, under a name that only the same platform gives it."""
+    compiled = (file for file in files if file.suffix == ".so" and os.access(file, os.R_OK))
+    return {f"{library} ({file.name} for {platform.machine()})": digest_of_file(file) for file in compiled}
 
 
 def digest_of_environment(site_packages: Path) -> str:
@@ -94,17 +136,32 @@ def _distributions_of(
 
 
 def _required_by(distribution: metadata.Distribution) -> list[metadata.Distribution]:
-    names = (_REQUIRED_NAME.match(each) for each in distribution.requires or () if ";" not in each)
+    return _installed_among(each for each in distribution.requires or () if ";" not in each)
+
+
+def _perhaps_required_by(distribution: metadata.Distribution) -> list[metadata.Distribution]:
+    """Return what a distribution may require, on some platform or with an extra.
+
+    Extras also list tools that the library never imports. So of those, only the user's own count.
+    """
+    requirements = distribution.requires or ()
+    of_extras = [each for each in requirements if "extra" in each.partition(";")[2]]
+    others = _installed_among(each for each in requirements if each not in of_extras)
+    return [*others, *filter(_is_users_own, _installed_among(of_extras))]
+
+
+def _installed_among(requirements: Iterable[str]) -> list[metadata.Distribution]:
+    names = map(_REQUIRED_NAME.match, requirements)
     return [required for name in names if name and (required := _installed(name[0]))]
 
 
-def _sources_of(module: str) -> list[Path] | None:
-    """Return the Python files of a top-level module without importing it, or None if it doesn't exist."""
+def _modules_of(module: str) -> list[Path] | None:
+    """Return the files of a top-level module without importing it, or None if it doesn't exist."""
     with suppress(ImportError, ValueError):
         if spec := find_spec(module):
             places = map(Path, spec.submodule_search_locations or [spec.origin or ""])
             files = (file for place in places for file in code_files(place))
-            return [file for file in files if file.suffix == ".py" and os.access(file, os.R_OK)]
+            return [file for file in files if file.suffix in (".py", ".so") and os.access(file, os.R_OK)]
     return None
 
 

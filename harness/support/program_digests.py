@@ -13,12 +13,13 @@ from msgspec import Struct
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-Kind = Literal["local", "remote", "server", "extension", "shipped"]
+Kind = Literal["local", "remote", "server", "extension", "library", "shipped"]
 NAMES: dict[Kind, str] = {
     "local": "the program {path}",
     "remote": "the program {path} on {node}",
     "server": "the server of {node}",
     "extension": "the program {path}",
+    "library": "the library {path}",
     "shipped": "the files in `ship`",
 }
 
@@ -32,6 +33,7 @@ class ProgramDigest(Struct, frozen=True, order=True, omit_defaults=True):
         remote      a file on the host of a `node`
         server      the image or the version of the server of a `node`
         extension   a compiled module among the user's Python files
+        library     an installed library that not each platform needs, or a compiled module of one
         shipped     all files that an adapter lists in `ship`
     """
 

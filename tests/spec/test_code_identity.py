@@ -1,6 +1,7 @@
 """The identity of the code under test follows each change of that code, and nothing else."""
 
 import datetime as dt
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -96,6 +97,47 @@ def test_a_change_is_named_by_its_part_and_an_output_is_no_change(system, tmp_pa
     before = identity_of(system)
     write(tmp_path, {file: 'import inner; """\nbase.py,sha256=other"""'})
     assert difference(before, identity_of(system)) == part
+
+
+OWN = {"site-packages/base-1.dist-info/direct_url.json": "{}"}
+RECORD = {"site-packages/base-1.dist-info/RECORD": "fast.so,,"}
+
+
+def requiring_base(marker):
+    metadata = f"Name: inner\nVersion: 1\nRequires-Dist: base; {marker}\n"
+    return {"site-packages/inner-1.dist-info/METADATA": metadata}
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize(
+    ("installed", "file", "part"),
+    [
+        (
+            {"site-packages/inner-1.dist-info/direct_url.json": "{}"},
+            "inner/fast.so",
+            "the library inner (fast.so",
+        ),
+        ({}, "inner/fast.so", ""),
+        (OWN | RECORD, "fast.so", "the library base (fast.so"),
+        (RECORD, "fast.so", ""),
+        (requiring_base("sys_platform == 'linux'"), "base-1.dist-info/RECORD", "the library base"),
+        (requiring_base("extra == 'tools'"), "base-1.dist-info/RECORD", ""),
+        (requiring_base("extra == 'tools'") | OWN, "base-1.dist-info/RECORD", "the library base"),
+    ],
+)
+def test_an_old_copy_of_a_compiled_or_optional_library_is_noticed(system, tmp_path, installed, file, part):
+    write(tmp_path, {**installed, f"site-packages/{file}": "base.py,sha256=old"})
+    before = identity_of(system)
+    write(tmp_path, {f"site-packages/{file}": "base.py,sha256=new"})
+    assert difference(before, identity_of(system)).partition(" for ")[0] == part
+
+
+@pytest.mark.costly
+def test_a_platform_may_lack_a_library_that_only_others_need(system, tmp_path):
+    write(tmp_path, requiring_base("sys_platform == 'darwin'"))
+    before = identity_of(system)
+    shutil.rmtree(tmp_path / "site-packages/base-1.dist-info")
+    assert difference(before, identity_of(system)) == ""
 
 
 @pytest.mark.costly
