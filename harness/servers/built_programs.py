@@ -4,7 +4,8 @@ A script can start any program, by a bare name or an absolute path, and we don't
 a file that a node executed counts as a different program if
 
 - it lies in the project, and this machine has other contents at that path;
-- it is a remote host's own version of a library of the project; or, if the adapter builds,
+- it is a remote host's own version of a library or a script of the project. A script counts only if the node
+  ran none of the project's files with that name; or, if the adapter builds,
 - the project has another binary or archive of its name. A copy that was installed here after the build
   counts as the same, since an installation may strip it; or
 - it is on a remote host, and this machine has no equal at its path or on the PATH. That doesn't apply to
@@ -57,28 +58,32 @@ class BuiltPrograms:
         asked = [program for program in programs if self._has_to_run_the_build(program)]
         for program in programs:
             for name, digest in program.executed.items():
-                path = Path(name)
-                why = ""
-                if name in program.uploaded:
-                    continue
-                if self._is_remote and self._is_in_project(path) and self._digest(path) not in ("", digest):
-                    why = "differs from that file on this machine"
-                elif library_name(name) and not self._is_in_project(path):
-                    if ours := self._replaced_library(path, digest, self._launches[program.node]):
-                        return (
-                            f"{program.node} loaded its host's own {path} in place of {ours}. Name "
-                            f"{ours.parent} in LD_LIBRARY_PATH, in the adapter's `environment`."
-                        )
-                elif program in asked and not INTERPRETER.fullmatch(path.name):
-                    why = self._why_not_built(path, digest, self._launches[program.node])
-                if why:
-                    whose = "its host's own " if self._is_remote else ""
-                    return f"{program.node} ran {whose}{path}, which {why}. {self._advice}"
+                if name not in program.uploaded and (why := self._objection_to(Path(name), digest, program)):
+                    return why
         if asked and self._is_remote and not self._uploads and not any(map(self._ran_a_file_of_ours, asked)):
             return (
                 f"`{self._build}` builds on this machine, but the nodes ran nothing from it. {self._advice}"
             )
         return ""
+
+    def _objection_to(self, path: Path, digest: str, program: ServerProgram) -> str:
+        """Return such a sentence about one file that a node has executed, or ""."""
+        launch = self._launches[program.node]
+        why = ""
+        if self._is_remote and self._is_in_project(path) and self._digest(path) not in ("", digest):
+            why = "differs from that file on this machine"
+        elif library_name(path.name) and not self._is_in_project(path):
+            if ours := self._replaced_library(path, digest, launch):
+                return (
+                    f"{program.node} loaded its host's own {path} in place of {ours}. Name "
+                    f"{ours.parent} in LD_LIBRARY_PATH, in the adapter's `environment`."
+                )
+        elif ours := self._replaced_script(path, digest, program):
+            why = f"differs from {ours}"
+        elif self._has_to_run_the_build(program) and not INTERPRETER.fullmatch(path.name):
+            why = self._why_not_built(path, digest, launch)
+        whose = "its host's own " if self._is_remote else ""
+        return f"{program.node} ran {whose}{path}, which {why}. {self._advice}" if why else ""
 
     @property
     def _advice(self) -> str:
@@ -103,6 +108,19 @@ class BuiltPrograms:
         ]
         is_current = digest in map(self._digest, (path, *namesakes))
         return None if is_current else max(namesakes, key=_changed_at, default=None)
+
+    def _replaced_script(self, path: Path, digest: str, program: ServerProgram) -> Path | None:
+        """Return the project's script of which a remote node has run its host's version, from elsewhere."""
+        launch = self._launches[program.node]
+        is_hosts_own = self._is_remote and not (self._is_in_project(path) or DISTRIBUTION.match(str(path)))
+        # A server that the hosts are meant to have may bring scripts of any name.
+        has_hosts_server = not all(INTERPRETER.fullmatch(Path(name).name) for name in launch["packages"])
+        is_meant = launch["build"] or "upgraded" in launch or has_hosts_server
+        if not is_hosts_own or is_meant or path.suffix not in CODE_SUFFIXES or path.stem == "__init__":
+            return None
+        namesakes = self._programs_of_project.get(path.name, [])
+        has_run_ours = not set(map(self._digest, namesakes)).isdisjoint([digest, *program.executed.values()])
+        return None if has_run_ours else max(namesakes, key=_changed_at, default=None)
 
     def _has_to_run_the_build(self, program: ServerProgram) -> bool:
         return bool(self._build) and program.stage != "new" and not self._launches[program.node]["build"]

@@ -5,6 +5,7 @@ Each project is a store that keeps only the first value of a key. An old copy on
 
 import shutil
 import subprocess
+from pathlib import Path
 from typing import NamedTuple
 
 import pytest
@@ -187,6 +188,18 @@ def test_without_rights_an_old_copy_is_refused(equipped_machine, runs, tmp_path)
     build(layout, tmp_path, forgets=True)
     assert "version of shelf/__main__.py" in runs.refusal(adapter(layout, tmp_path, layout.settings), *words)
     assert "version of shelf/__main__.py" in runs.refusal(adapter(layout, tmp_path, layout.advised), *words)
+
+
+def test_an_old_script_elsewhere_on_the_host_is_refused(equipped_machine, runs, tmp_path):
+    layout = Layout("python3", {"shelf.py": IN_PYTHON}, "true", "sh ${here}/start.sh")
+    (tmp_path / "start.sh").write_text('exec python3 /opt/shelf.py "$@"')
+    words = (adapter(layout, tmp_path, ""), *BRIEFLY, *equipped_machine.options("guest"))
+    build(layout, tmp_path, forgets=False)
+    equipped_machine.copy(tmp_path / "shelf.py", Path("/opt/shelf.py"))
+    build(layout, tmp_path, forgets=True)
+    assert f"its host's own /opt/shelf.py, which differs from {tmp_path}/shelf.py" in runs.refusal(*words)
+    equipped_machine.copy(tmp_path / "shelf.py", Path("/opt/shelf.py"))
+    assert runs.verdict(*words)["valid"] is False
 
 
 def test_all_lies_in_the_folder_where_others_cannot_read_it_and_no_secret_does(
