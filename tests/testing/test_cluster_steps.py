@@ -210,6 +210,8 @@ def test_any_type_can_be_chosen_if_the_handlers_do_not_tell_which_there_are():
         def serve_any(self, request, operation):
             self.answer(request)
 
-    with pytest.raises(IdleStep, match="drop anything met no message"), Cluster(Dispatching) as cluster:
-        assert cluster.message_types is None
-        cluster.drop("anything")
+    cluster = Cluster(Dispatching).start()
+    assert cluster.message_types is None
+    cluster.drop("anything")
+    with pytest.raises(IdleStep, match="drop anything met no message"):
+        cluster.check()
