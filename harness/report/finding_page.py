@@ -63,6 +63,7 @@ def finding_page_parts(store: Path, finding: Finding) -> dict[str, Any]:
         "changed_in_all": len(changed),
         "nights": [_night(store, night) for night in reversed(finding.nights)],
         "download": f"/download/{quote(finding.id)}.zip" if folder else "",
+        "serve": shlex.join(["splitbrain", "serve", "--store", str(store)]),
         "commands": list(_commands(store, finding, folder)),
     }
 

@@ -209,6 +209,7 @@ def test_the_pages_link_both_ways_and_their_commands_work_on_another_desk(nights
         words = shlex.split(command)[1:]
         desk.type(
             *words,
+            *["--html", "pages"] * (words[0] == "serve"),  # or it would not end
             *["--time-limit", 0.5] * ("--cause" in words),
             codes=[int(words[0] in ("replay", "explain"))],
         )

@@ -34,7 +34,7 @@ class OwnPaths:
 
     def __init__(self, record: RunRecord, *places: Path) -> None:
         named = (*record.spec.references, *(host.config or "" for host in record.spec.hosts))
-        folders = [Path(name.split(",")[0]).parent for name in named if name.startswith("/")]
+        folders = [_above_its_package(name.split(",")[0], record) for name in named if name.startswith("/")]
         folders += [*folders_of(record.code), Path.cwd(), Path(sys.prefix), Path(sys.base_prefix)]
         folders += [form for place in places for form in (place.absolute(), place.resolve())]
         with suppress(RuntimeError):
@@ -68,6 +68,13 @@ class OwnPaths:
         )
         if hidden != content:
             replace_file(file, hidden)
+
+
+def _above_its_package(reference: str, record: RunRecord) -> Path:
+    """Return the folder of a file or a class. A package keeps its name, by which the run's copy is found."""
+    file = reference.rpartition(":")[0] or reference
+    above = (file.removesuffix(source.path) for source in record.code if file.endswith(f"/{source.path}"))
+    return Path(min(above, key=len, default=Path(file).parent))
 
 
 def _pattern(folders: list[str]) -> str:
