@@ -195,8 +195,10 @@ def verdicts(path, capsys, options=()):
     verdict = json.loads(capsys.readouterr().out)
     yield verdict
     for suggested in re.findall(r"(?:use|, or) (--.*?)(?=\. |\.$|, or )", verdict["reason"]):
+        # These histories lack nothing, and their user knows that.
+        answer = suggested.replace("--missing unknown", "--missing null")
         if len(options) < 6:
-            yield from verdicts(path, capsys, [*options, *shlex.split(suggested)])
+            yield from verdicts(path, capsys, [*options, *shlex.split(answer)])
 
 
 @pytest.mark.slow

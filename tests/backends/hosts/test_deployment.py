@@ -93,8 +93,9 @@ def test_an_upgrade_runs_the_version_that_is_here(machines, runs, tmp_path):
     wrapped(tmp_path, "")
     machines.copy(tmp_path / "bin/shelf", tmp_path / "next")
     write_script(tmp_path / "next", "exit 1")
-    words = ("--upgrade-to=./next", runs.plan({"fault": "upgrade"}), machines.options("guest")[0])
-    assert runs.verdict(write_server(tmp_path), *words)["valid"] is False
+    words = (write_server(tmp_path), "--upgrade-to=./next", runs.plan({"fault": "upgrade"}))
+    assert "another version of next" in runs.refusal(*words, machines.options("guest")[0])
+    assert runs.verdict(*words, machines.options("root")[0])["valid"] is False
 
 
 @pytest.mark.sampled(1)

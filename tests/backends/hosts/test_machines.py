@@ -49,7 +49,8 @@ def test_a_service_is_uploaded_and_a_stale_copy_does_not_pass_for_it(machines, r
     machines.copy(server)
     machines.copy(tmp_path / "port.txt")
     server.write_text(server.read_text().replace('== "write"', '== "write" and asked["key"] not in values'))
-    assert runs.verdict(*words)["valid"] is False
+    assert "another version of server.py" in runs.refusal(*words)
+    assert runs.verdict("single.py:Single", *BRIEFLY, *machines.options("root"))["valid"] is False
 
 
 def test_an_executable_is_uploaded_if_a_module_of_it_is_stale(machines, runs, tmp_path):
@@ -63,7 +64,7 @@ def test_an_executable_is_uploaded_if_a_module_of_it_is_stale(machines, runs, tm
     machines.copy(node)
     machines.copy(module)
     module.write_text("import sys; print('the new edition', file=sys.stderr)")
-    runs.verdict("./node.py", "--nodes=3", "--time-limit=1", *machines.options("guest"), "--", "set")
+    runs.verdict("./node.py", "--nodes=3", "--time-limit=1", *machines.options("root"), "--", "set")
     assert "the new edition" in runs.stored("nodes/n2/node.log")
 
 
@@ -76,7 +77,7 @@ def test_the_script_in_the_command_of_a_class_is_uploaded(machines, runs, tmp_pa
         "import sys\nfrom splitbrain.systems import Program\n"
         f"class Mine(Program):\n    command = (sys.executable, '{script}', 'lin-kv')\n"
     )
-    verdict = runs.verdict("mine.py:Mine", "--nodes=1", *BRIEFLY, machines.options("guest")[0])
+    verdict = runs.verdict("mine.py:Mine", "--nodes=1", *BRIEFLY, machines.options("root")[0])
     assert verdict.get("operations"), verdict["reason"]
 
 
