@@ -18,9 +18,6 @@ An entry that waits for the effect `moved` is a *companion*, and strikes at a `s
     a fault that stops nodes  restarts one side, or both, before the next move
     any other fault           is on the serving node for as long as that is cut off
 
-Each strike is an ordinary timed fault, a tick after its cause. So a run's strikes are a plan that repeats the
-run without any chase, and a shrinker can remove them one by one.
-
 In the `where` of `served`, these give the share of the moves (by default 0) in which:
 
     majority  the serving node keeps a majority, so that others fall behind
@@ -30,31 +27,25 @@ In the `where` of `served`, these give the share of the moves (by default 0) in 
 
 from __future__ import annotations
 
-import math
 from itertools import count
-from random import Random
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import convert
-from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
 from .kinds.membership import Membership
 from .kinds.partition import Partition
-from .occurrence import Occurrence, Phase
-from .plan import ChaseConditions, CompanionConditions, PlannedFault
+from .plan import ChaseConditions
+from .script import TICK, FaultScript, Wait
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Generator, Mapping, Sequence
+    from collections.abc import Generator
 
-    from .base import Fault
-    from .targets import Cluster
+    from .occurrence import Occurrence
+    from .plan import PlannedFault
+    from .script import Steps, Surroundings
 
-TICK = 10_000
-"""The delay in nanoseconds from an event, such as a served operation, to the fault that reacts to it."""
-CONFIRMATION_POLL = SECOND // 100
-"""How often to check whether the faults that were just injected have been seen to take effect."""
 FEWEST_VOTERS = 3
 """A fault that follows the serving node removes no member from a cluster of this size or less."""
 
@@ -65,20 +56,6 @@ BEFORE_REMOVAL = (0.001, 0.04)
 HEALED = (0.025, 0.33)
 DOWN = (0.002, 0.04)
 REMOVAL, RESTART, MORE_SERVICE = 0.03, 0.07, 0.25
-
-
-class _Wait(NamedTuple):
-    """The condition on which a fault that keeps moving to the serving node takes its next step.
-
-    It goes on at the time `until`, or as soon as the `nodes` have served a number of `operations`.
-    """
-
-    until: int
-    nodes: Collection[str] = ()
-    operations: float = math.inf
-
-
-_Script: TypeAlias = "Generator[_Wait, None, None]"
 
 
 class _Sides(NamedTuple):
@@ -102,73 +79,22 @@ class _Sides(NamedTuple):
         return self.far if self.share > 1 / 2 else self.near
 
 
-class Surroundings(NamedTuple):
-    """What a fault that follows the serving node (a chase) needs from the nemesis."""
-
-    cluster: Cluster
-    faults: Mapping[str, Fault]
-    companions: Sequence[PlannedFault]
-    leaders: Callable[[], Collection[str]]
-    """Returns the nodes that lead now."""
-    add: Callable[[PlannedFault, str], Occurrence]
-    """Adds a single timed fault to the run, on behalf of the plan's entry with that id."""
-
-
-class Chase:
-    """Moves a fault from node to node, so that it always hits the node that serves the clients.
-
-    It carries out one entry of the plan with the trigger `served`. It also begins the faults with the trigger
-    `moved`, its companions. Times are nanoseconds.
-    """
+class Chase(FaultScript):
+    """Moves a fault from node to node, so that it always hits the node that serves the clients."""
 
     def __init__(self, entry: PlannedFault, around: Surroundings, seed: int) -> None:
+        super().__init__(entry, around, seed)
         assert entry.when is not None
-        self._entry = entry
-        self._around = around
         self._how = convert(entry.when.where, ChaseConditions)
-        self._random = Random(f"{seed}/{entry.id}")
-        self._until = round(entry.planned_end * SECOND)
-        self._now = round(entry.instant * SECOND)
-        self._numbers = count(1)
-        self._last_server: str | None = None
         self._removed: list[str] = []
-        self._script = self._moves()
-        self._wait: _Wait | None = _Wait(self._now)
 
-    def next_wake(self) -> int | None:
-        """Return when to call `advance`, or None once the chase is over."""
-        return self._wait and self._wait.until
-
-    def served(self, node: str, now: int) -> bool:
-        """Count a successful operation of `node`, and return whether the fault has waited for enough of them.
-
-        If so, the fault takes its next step, such as moving to another node, at the next `advance`.
-        """
-        self._last_server = node
-        wait = self._wait
-        if wait is None or node not in wait.nodes:
-            return False
-        self._wait = _Wait(now) if wait.operations <= 1 else wait._replace(operations=wait.operations - 1)
-        return wait.operations <= 1
-
-    def advance(self, now: int) -> None:
-        """Take the next step, such as moving the fault to the node that now serves, if the wait is over."""
-        if self._wait is not None and now >= self._wait.until:
-            self._now = now
-            self._wait = next(self._script, None) if now + 2 * TICK < self._until else None
-
-    def close(self) -> None:
-        self._wait = None
-
-    # The script.
-
-    def _moves(self) -> _Script:
+    def _moves(self) -> Steps:
         if self._last_server is None:
             yield self._wait_for(1.0, self._around.cluster.nodes, 1)
         on: list[Occurrence] = []
         for move in count():
             # A last strike must have the time to be seen to take effect.
-            if move and self._now + self._span(MORE_SERVICE) >= self._until:
+            if move and not self._has_time_for(MORE_SERVICE):
                 return
             sides = self._sides(may_tie=move > 0)
             self._end(on)
@@ -218,7 +144,7 @@ class Chase:
             return self._strike(self._entry, None, groups=[sides.near, sides.far])
         return self._strike(self._entry, (sides.serving,))
 
-    def _hold_answers(self, sides: _Sides) -> Generator[_Wait, None, list[Occurrence]]:
+    def _hold_answers(self, sides: _Sides) -> Generator[Wait, None, list[Occurrence]]:
         links = [[far, near] for far in sides.far for near in sides.near]
         companions = self._companions(lambda fault: isinstance(fault, Partition))
         held = [self._strike(each, None, links=links) for each in companions if sides.share <= 1 / 2]
@@ -227,12 +153,12 @@ class Chase:
             yield from self._confirmed(held)
         return held
 
-    def _let_through(self, held: list[Occurrence], on: list[Occurrence], sides: _Sides) -> _Script:
+    def _let_through(self, held: list[Occurrence], on: list[Occurrence], sides: _Sides) -> Steps:
         """Heal the partition for a moment, in which only the messages that were held back arrive."""
         yield from self._confirmed(on[:1])
         self._end(held)
         self._end(on[:1])
-        yield _Wait(self._now + TICK)
+        yield Wait(self._now + TICK)
         on[0] = self._cut(sides)
 
     def _beside_the_cut(self, sides: _Sides) -> list[Occurrence]:
@@ -241,7 +167,7 @@ class Chase:
         )
         return [self._strike(each, (sides.serving,)) for each in companions if sides.share < 1 / 2]
 
-    def _remove_members(self, sides: _Sides) -> _Script:
+    def _remove_members(self, sides: _Sides) -> Steps:
         """Ask the cluster to remove nodes while the partition is new.
 
         A leader that is cut off with a minority can't commit a removal, so that request is soon given up.
@@ -262,74 +188,8 @@ class Chase:
                     self._end([strike], after=round(companion.lasts * SECOND))
                 yield self._wait_for(REMOVAL)
 
-    def _restart(self, sides: _Sides) -> _Script:
+    def _restart(self, sides: _Sides) -> Steps:
         for companion in self._companions(lambda fault: fault.stops_nodes):
             nodes = self._random.choice([*[sides.stranded] * 2, sides.working, [*sides.near, *sides.far]])
             self._end([self._strike(companion, tuple(nodes))], after=self._span(self._spread(*DOWN)))
             yield self._wait_for(RESTART)
-
-    # Its means.
-
-    def _companions(self, is_wanted: Callable[[Fault], bool]) -> list[PlannedFault]:
-        """Choose at random which accompanying faults begin now, as the main fault moves to another node.
-
-        Those are the plan's entries with the trigger `moved`. Only faults that `is_wanted` accepts count.
-        """
-        return [
-            each
-            for each in self._around.companions
-            if each.when is not None
-            and is_wanted(self._around.faults[each.fault])
-            and each.instant <= self._now / SECOND < each.planned_end
-            and self._random.random() < convert(each.when.where, CompanionConditions).share
-        ]
-
-    def _strike(self, entry: PlannedFault, target: tuple[str, ...] | None, **parameters: Any) -> Occurrence:
-        """Add one occurrence of a planned fault to the run, and return it.
-
-        It begins a short delay (`TICK`) from now. Unless it is ended earlier, it lasts until the time at
-        which the main fault stops moving between nodes.
-        """
-        at = self._now + TICK
-        strike = PlannedFault(
-            f"{entry.id}.{next(self._numbers)}",
-            entry.fault,
-            (self._until - at) / SECOND,
-            at / SECOND,
-            target=target,
-            parameters={**entry.parameters, **parameters},
-        )
-        return self._around.add(strike, entry.id)
-
-    def _end(self, strikes: list[Occurrence], after: int = 0) -> None:
-        """Schedule the end of the faults in `strikes`, and empty that list.
-
-        They end `after` nanoseconds from now, plus a short delay (`TICK`).
-        """
-        while strikes:
-            strike = strikes.pop()
-            began = round(strike.entry.instant * SECOND)
-            end = min(max(self._now + after, began) + TICK, self._until)
-            strike.entry = replace(strike.entry, lasts=(end - began) / SECOND)
-            if strike.phase is Phase.ON:
-                strike.due = end
-
-    def _confirmed(self, strikes: Sequence[Occurrence]) -> _Script:
-        """Wait until it is known whether these faults have taken effect."""
-
-        def is_open(strike: Occurrence) -> bool:
-            is_watched = strike.phase is Phase.ON and strike.watch is not None and not strike.watch.decided
-            return is_watched or strike.phase in (Phase.WAITING, Phase.BEGINNING)
-
-        while any(map(is_open, strikes)):
-            yield _Wait(self._now + CONFIRMATION_POLL)
-
-    def _wait_for(self, share: float, nodes: Collection[str] = (), operations: float = math.inf) -> _Wait:
-        return _Wait(min(self._now + self._span(share), self._until), nodes, operations)
-
-    def _span(self, share: float) -> int:
-        return round(share * self._entry.lasts * SECOND)
-
-    def _spread(self, low: float, high: float) -> float:
-        """Return a random number between `low` and `high`, whose logarithm is uniformly distributed."""
-        return low * math.exp(self._random.random() * math.log(high / low))

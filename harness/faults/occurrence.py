@@ -30,6 +30,7 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
     are the observed results, or None if unobservable. `evidence` holds the observations. `triggered_by` has
     the node and effect that fired its trigger, with `where` for a crash point. `series` is the id of the plan
     entry if this is one of its repeated strikes. The nodes in `dead` stayed down after it was cleared.
+    The restart of a contested election has the two rivals in `between`, first the one that was answered.
     """
 
     id: str
@@ -49,6 +50,7 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
     error: str | None = None
     series: str = ""
     dead: tuple[str, ...] = ()
+    between: tuple[str, ...] = ()
 
     @property
     def ended_early(self) -> str:
@@ -109,6 +111,9 @@ class Occurrence:
     has_ended: bool | None = None
     error: str | None = None
     series: str = ""
+    between: tuple[str, ...] = ()
+    divides_clients: bool = True
+    """Whether clients of nodes that it cuts off become readers and writers (`runner/cut_off_reads.py`)."""
 
     @property
     def on_disk(self) -> bool:
@@ -170,6 +175,7 @@ class Occurrence:
             triggered_by=self.triggered_by,
             error=self.error,
             series=self.series,
+            between=self.between,
             dead=self.injection.dead if self.injection is not None else (),
         )
 

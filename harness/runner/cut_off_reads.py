@@ -33,10 +33,9 @@ from ..faults.occurrence import Phase
 from ..generators import Answer, Context, Event, Generator, Invocation, Liftable, lift
 from ..generators.base import Pending
 from ..generators.timing import Paced
-from ..judging.gather import only_reads
-from ..judging.rules.attempts import FOREVER, READS
+from ..judging.rules.attempts import FOREVER
 from ..plugins.source_files import is_ours
-from ..workloads.lone_writes import FIRST_KEY
+from .scripted_clients import KEYED, ScriptedClients, is_write, write_of_new_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -47,7 +46,6 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
 
-KEYED = ("register", "read-write", "kv", "lin-kv")
 TRANSACTIONAL = ("bank", "list-append", "rw-register", "long-fork")
 ISOLATING = (Partition, Pause)
 LONGEST_HOLD = 3 * SECOND
@@ -128,9 +126,8 @@ class CutOffReads(Generator):
                 return Pending(context.time + HANGS_AFTER // 4), self
             is_due = any(cut.writers >> context.free_thread() & 1 and cut.written % 2 == 0 for cut in cuts)
             if is_due and self._workload.name in KEYED:
-                number = FIRST_KEY + self._number
-                key = number if isinstance(self._last_written, int) else f"k{number}"
-                return self._offer(context, self._workload.write_back(key, self._options, self._number))
+                write = write_of_new_key(self._workload, self._options, self._number, like=self._last_written)
+                return self._offer(context, write)
         answer, self._inner = self._inner.op(context)
         return answer, self
 
@@ -152,7 +149,7 @@ class CutOffReads(Generator):
                 self._is_read_due &= not (cut.readers | cut.only_clients) >> thread & 1
         elif event.type != "ok":
             self._release(cuts, [thread] if thread in self._open else [])
-        elif not its_cuts and _writes(event.invocation) and event.fields.get("applied") is not False:
+        elif not its_cuts and is_write(event.invocation) and event.fields.get("applied") is not False:
             self._last_written = event.invocation.key
             self._is_read_due = True
         if thread not in self._open:
@@ -188,7 +185,7 @@ class CutOffReads(Generator):
     def _cuts_on(self, context: Context) -> list[_Cut]:
         found = []
         for fault in self._status().in_phase(Phase.BEGINNING, Phase.ON):
-            if not (isinstance(fault.fault, ISOLATING) and fault.nodes):
+            if not (isinstance(fault.fault, ISOLATING) and fault.nodes and fault.divides_clients):
                 continue
             if fault.entry.id not in self._cuts:
                 self._cuts[fault.entry.id] = self._divide_clients(context, fault)
@@ -238,10 +235,6 @@ def _cut_off_by(fault: Occurrence) -> tuple[Collection[str], bool]:
     return (smaller_side, True) if len(smaller_side) < len(fault.nodes) else (ends, False)
 
 
-def _writes(invocation: Invocation) -> bool:
-    return invocation.f not in READS and not only_reads(invocation.f, invocation.value)
-
-
 def _mask(threads: Iterable[int]) -> int:
     return _union(1 << thread for thread in threads)
 
@@ -270,6 +263,12 @@ def with_cut_off_reads(
         return operations
     nodes = resolved.served(spec)
     options = workload.settle(spec.workload_options)
-    if isinstance(operations, Paced):
-        return operations.around(CutOffReads(operations.inner, nodes, workload, options, status))
-    return CutOffReads(operations, nodes, workload, options, status)
+
+    def wrapped(inner: Liftable) -> Generator:
+        divided = CutOffReads(inner, nodes, workload, options, status)
+        has_script = any(fault.when and fault.when.is_of_chase for fault in spec.plan.faults)
+        return ScriptedClients(divided, nodes, workload, options, status) if has_script else divided
+
+    return (
+        operations.around(wrapped(operations.inner)) if isinstance(operations, Paced) else wrapped(operations)
+    )

@@ -1,8 +1,8 @@
 """Keeps asking each node whether it leads, in the client process.
 
 Faults need that to aim at the leader, and the judge compares the terms (`judging/elections.py`). A second
-leader of a term may last only until it hears from the first, so terms are sampled more often around
-elections.
+leader of a term may last only until it hears from the first, and some faults must hit a leader as soon as it
+has won. So the nodes are asked more often around elections.
 """
 
 from __future__ import annotations
@@ -44,7 +44,6 @@ class LeaderWatch:
     def __init__(self, operator: Operator, report: Callable[[dict[str, Any]], None]) -> None:
         self._operator = operator
         self._report = report
-        self._compares_terms = False
         self._calm_from = 0.0
 
     def expect_election(self) -> None:
@@ -77,7 +76,6 @@ class LeaderWatch:
                 term = None
                 said = f"raised {error_text(error)}"
                 session.disconnect()
-            self._compares_terms |= type(term) is int and adapter.one_leader_per_term is not False
             is_news, terms[node.name] = term != terms[node.name], term
             if is_news:
                 self.expect_election()
@@ -87,6 +85,6 @@ class LeaderWatch:
             time.sleep(self._pause(time.monotonic() - asked))
 
     def _pause(self, call_seconds: float) -> float:
-        if not self._compares_terms or time.monotonic() > self._calm_from:
+        if time.monotonic() > self._calm_from:
             return POLL_SECONDS
         return min(max(ELECTION_POLL_SECONDS, REST_FACTOR * call_seconds), POLL_SECONDS)

@@ -22,7 +22,7 @@ from msgspec.structs import replace
 
 from ..agent.disk.crash_points import ANY_POINT
 from ..faults.base import CONNECTION_FAULTS
-from ..faults.plan import Plan, PlannedFault
+from ..faults.plan import SERVED, Plan, PlannedFault
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -248,7 +248,16 @@ class PlanShrinker:
 def suspect_alone(plan: Plan, suspects: Sequence[str], gap: float) -> Plan | None:
     """Return `plan` with only the first of the faults whose ids are in `suspects`, or None without one."""
     kept = [fault for fault in plan.faults if fault.id in suspects[:1]]
-    return compact(plan, kept, gap) if kept else None
+    return compact(plan, _with_its_script(kept[0], plan), gap) if kept else None
+
+
+def _with_its_script(fault: PlannedFault, plan: Plan) -> list[PlannedFault]:
+    """Return a fault, and the other entries of its script if it has one. None works without the others."""
+    if fault.when is None or not fault.when.is_of_chase:
+        return [fault]
+    return [
+        other for other in _overlapping([fault, *plan.faults])[1:] if other.when and other.when.is_of_chase
+    ]
 
 
 def _ids(plan: Plan) -> frozenset[str]:
@@ -296,10 +305,26 @@ def _until(fault: PlannedFault) -> float | None:
     return None if fault.when is None or fault.when.until is UNSET else fault.when.until
 
 
+def _with_half_of_a_script(plan: Plan) -> Iterator[Plan]:
+    """Yield plans in which all entries of one script end halfway."""
+    for main in plan.faults:
+        if main.when and main.when.effect == SERVED and main.planned_end - main.instant >= 2 * LEAD_IN:
+            halfway = round((main.instant + main.planned_end) / 2, 3)
+            script = _with_its_script(main, plan)
+            faults = [
+                replace(fault, when=replace(fault.when, until=halfway))
+                if fault.when and fault in script
+                else fault
+                for fault in plan.faults
+            ]
+            yield compact(plan, faults, plan.duration)
+
+
 def _milder(plan: Plan) -> Iterator[Plan]:
     """Yield plans in which one fault hits one node instead of several, or is shorter."""
     if not plan.faults and plan.duration > 2 * LEAD_IN:
         yield replace(plan, duration=round(plan.duration / 2, 3))
+    yield from _with_half_of_a_script(plan)
     for fault in plan.faults:
         changed = []
         if isinstance(fault.target, tuple) and len(fault.target) > 1:
@@ -309,7 +334,7 @@ def _milder(plan: Plan) -> Iterator[Plan]:
             if quantity in ("all", "majority", "minority"):
                 changed.append(replace(fault, target=f"one{of}{whom}"))
         if fault.when is not None and (until := _until(fault)) is not None:
-            if until - fault.instant >= 2 * LEAD_IN:
+            if not fault.when.is_of_chase and until - fault.instant >= 2 * LEAD_IN:
                 halfway = round((fault.instant + until) / 2, 3)
                 changed.append(replace(fault, when=replace(fault.when, until=halfway)))
         elif fault.lasts >= 2 * SHORTEST:
