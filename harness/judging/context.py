@@ -193,6 +193,8 @@ def _describe_fault(record: FaultRecord, began: int) -> dict[str, Any]:
     fields["ended"] = None if record.dead else _seconds(record.cleared)  # dead nodes don't come back
     if not record.took_effect:
         fields["took_effect"] = False
+    if record.between:
+        fields["between"] = list(record.between)
     return fields
 
 

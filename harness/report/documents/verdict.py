@@ -67,6 +67,8 @@ class StoredFault(Document, frozen=True, kw_only=True):
     began: float
     ended: float | None = None
     took_effect: bool = True
+    between: tuple[str, ...] = ()
+    """For the restart of a contested election: the node that was answered before it, and the one after."""
     is_step: bool = False
     """Whether this is a single nemesis operation, of which it is not known what it began or ended."""
     met_operations: bool = True

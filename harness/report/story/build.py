@@ -46,6 +46,7 @@ from ..logs import last_lines
 from ..text import plural, printable, shorten
 from ..witness.view import WitnessEvent, WitnessView, witness_of
 from ..witness.where import FaultWindow, faults_around
+from .contest import remarks_on_contest
 from .rows import FailureStory, Row
 
 if TYPE_CHECKING:
@@ -200,7 +201,7 @@ def tell(
     room_for_lines = max(MIN_LOG_ROWS, ROWS - len(rows))
     shown_lines = most_telling(candidates, logged, room_for_lines, closeness, [row.time for row in rows])
 
-    remarks = []
+    remarks = list(remarks_on_contest(context.faults or (), moment, is_outage=is_outage))
     if len(shown_lines) < len(lines_of_span):
         in_all = plural(len(lines_of_span), "log line")
         remarks.append(f"This shows {len(shown_lines)} of the {in_all} of that time.")
