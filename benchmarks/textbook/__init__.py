@@ -1,7 +1,8 @@
-"""Twelve small replicated key-value stores, each correct by default and with one well-known bug to switch on.
+"""Small replicated key-value stores, each correct by default and with one well-known bug to switch on.
 
-A language model wrote the stores without seeing splitbrain's workloads or plans. It had only the manual's
-pages on adapters, faults and plan files, and it never searched the stores or ran them with default faults.
+A language model wrote the first twelve of `stores.toml` without seeing splitbrain's workloads or plans. The
+others were added for the plans that should find them. The search has been tuned on all of them, so only
+`benchmarks/blind` shows what it does with a bug that it has not seen.
 
 `stores.py` has the adapters, and `--setting bug=true` switches a store's bug on. `stores.toml` describes each
 bug, and gives the options of a run that showed it to a client, with a plan from `plans/` written for it.

@@ -4,7 +4,7 @@ The primary performs each operation on its own copy, and answers once a backup h
 Each reply of a backup renews the primary's lease, during which that backup joins no other primary. A node
 that hears of no primary takes over with the newer of its own copy and that of a node which joins it.
 
-The bugs are `early-ack`, `paused-lease` and `two-primaries`.
+The bugs are `early-ack`, `paused-lease`, `two-primaries` and `unsynced-copy`.
 """
 
 import asyncio
@@ -46,7 +46,9 @@ class PrimaryBackup(Node):
         self.values.update(record.get("changes", ()))
 
     def save(self, record: Message) -> None:
-        self.journal.append(record)
+        self.journal.append(
+            record, sync=not (self.bug == "unsynced-copy" and "changes" in record and not self.primary)
+        )
         self.absorb(record)
         self.notify()
 

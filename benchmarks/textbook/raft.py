@@ -1,6 +1,7 @@
 """Raft with snapshots. Followers forward writes to the leader, and serve reads by its read index.
 
-The bugs are `stale-read`, `forgotten-vote`, `unsynced-log`, `snapshot-gap` and `double-retry`.
+The bugs are `stale-read`, `forgotten-vote`, `unsynced-log`, `snapshot-gap`, `double-retry`, `early-read` and
+`old-term-commit`.
 """
 
 import asyncio
@@ -39,6 +40,7 @@ class Raft(Node):
         self.commit: int = self.snapshot["index"]
         self.round = 0  # Each read begins a round, which a follower confirms by its next reply.
         self.confirmed = 0
+        self.inherited = 0  # The last index at this node's election.
         self.postpone_election()
 
     @property
@@ -92,7 +94,9 @@ class Raft(Node):
         if reply["granted"] and self.term == term and self.leader is None:
             self.leader = self.me
             print(f"{time.time():.3f} leads in term {term}", flush=True)
-            self.store(self.last, [{"term": term, "operation": None}])
+            self.inherited = self.last
+            if self.bug != "old-term-commit":
+                self.store(self.last, [{"term": term, "operation": None}])
             for follower in self.peers:
                 self.spawn(self.replicate(follower, term))
 
@@ -131,10 +135,13 @@ class Raft(Node):
                 return
             after = min(reply["after"], self.last)
             self.confirmed = max(self.confirmed, sent_round)
-            if reply["matches"] and after > self.commit and self.entry(after)["term"] == term:
+            if reply["matches"] and after > self.commit and self.may_commit(after):
                 self.apply(after)  # With this follower, a majority has the entry.
             self.notify()
             await self.wait(has_news, HEARTBEAT)
+
+    def may_commit(self, index: int) -> bool:
+        return self.entry(index)["term"] == self.term or self.bug == "old-term-commit"
 
     def append_request(self, after: int) -> Message:
         request = {"kind": "append", "term": self.term, "from": self.me, "commit": self.commit}
@@ -216,7 +223,7 @@ class Raft(Node):
         """Return the commit index, once a follower has confirmed that this node still leads."""
         term = self.term
         index = self.commit
-        if not self.leads(term) or self.entry(index)["term"] != term:
+        if not self.leads(term) or not self.knows_all_commits():
             return REFUSED
         if self.bug != "stale-read":
             self.round = mine = self.round + 1
@@ -225,6 +232,11 @@ class Raft(Node):
             if self.confirmed < mine or not self.leads(term):
                 return REFUSED
         return {"index": index, "term": term}
+
+    def knows_all_commits(self) -> bool:
+        if self.bug == "old-term-commit":
+            return self.commit >= self.inherited
+        return self.entry(self.commit)["term"] == self.term or self.bug == "early-read"
 
     async def forward(self, operation: Message) -> Message:
         """Hand a write to the leader, and try again if its answer doesn't come."""

@@ -1,4 +1,4 @@
-"""The adapters of the twelve stores. Each store is correct unless it gets `--setting bug=true`."""
+"""The adapters of the stores. Each store is correct unless it gets `--setting bug=true`."""
 
 import json
 import socket
@@ -117,6 +117,34 @@ class RaftDoubleRetry(LeaderStore):
 
     design = "raft"
     defect = "double-retry"
+
+
+class RaftEarlyRead(LeaderStore):
+    """Raft. With the bug, a new leader serves reads before it has committed an entry."""
+
+    design = "raft"
+    defect = "early-read"
+
+
+class RaftOldTermCommit(LeaderStore):
+    """Raft. With the bug, a leader commits an entry of an earlier term by counting its copies."""
+
+    design = "raft"
+    defect = "old-term-commit"
+
+
+class RaftUnseenVote(CasStore):
+    """`RaftForgottenVote`, whose adapter doesn't say which node leads."""
+
+    design = "raft"
+    defect = "forgotten-vote"
+
+
+class BackupUnsyncedCopy(LeaderStore):
+    """A primary and backups. With the bug, a backup acknowledges a change without a sync."""
+
+    design = "primary_backup"
+    defect = "unsynced-copy"
 
 
 class BackupEarlyAck(LeaderStore):
