@@ -15,9 +15,13 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from ...conclusion.tally import by_reason
+from ...support.workers import cores
+from .cases import CONTEST, OUTAGE
 from .coverage import Feature, features_of
 from .dead_nodes import with_dead_node, without_dead_node
 from .dense import DenseCases, calmed, has_dense_cases
+from .essentials import VARIED, essentials_in, essentials_of
+from .first_case import fits_contest, with_each_kind
 from .generate import CaseGenerator
 from .scenarios import scenario_case, scenarios_of
 from .storms import has_storms, storm_case
@@ -31,6 +35,8 @@ if TYPE_CHECKING:
     from .progress import CaseRun, Progress
     from .space import RealSpace
 
+FIRST_CASES = 2
+"""So many cases find the most bugs. Only after them does a search turn to what else a pass needs."""
 MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
 """No case is mutated until this many runs have ended, since all coverage is new in the first runs."""
@@ -61,9 +67,12 @@ class RandomCases:
         self._random = Random(seed)
         self._corpus: list[tuple[RealCase, frozenset[Feature]]] = []
         self._has_dense = has_dense_cases(space)
-        self._turns = count()
+        self._turn = 0
         self._cases_of_episodes = count()
         self._untested = list(space.faults)
+        self._due = essentials_of(space)
+        """The essentials that no run has had, except one that decided nothing."""
+        self._passed: set[str] = set()
         # Its pilot runs take seconds, during which the first case can run.
         self._dense = cache(partial(DenseCases, space))
 
@@ -72,7 +81,30 @@ class RandomCases:
         self._generator.seeds = count(seed)
 
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
-        turn = next(self._turns)
+        case = self._essential_case(seconds, may_be_heavy=may_be_heavy)
+        case = case or self._case_of_turn(seconds, may_be_heavy=may_be_heavy)
+        self._due -= essentials_in(case)
+        return case
+
+    def _essential_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase | None:
+        """Return a case with something that a pass needs, if the first cases have left that out."""
+        generator = self._generator
+        if self._turn < FIRST_CASES:
+            return None
+        if OUTAGE in self._due and may_be_heavy and generator.fits_outage(seconds):
+            case = generator.outage(generator.blank(), generator.some_tasks())
+        elif CONTEST in self._due and fits_contest(self._space, seconds):
+            case = generator.blank(may_be_heavy=False)
+        else:
+            return None
+        return with_each_kind(generator, case, seconds, self._untested, has_contest=CONTEST in self._due)
+
+    def _case_of_turn(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
+        turn = self._turn
+        self._turn += 1
+        # The first run has the default settings. The others that begin beside it have small thresholds.
+        is_due = turn < max(FIRST_CASES, cores()) or VARIED in self._due
+        self._generator.varies_all = turn > 0 and is_due and not self._has_dense
         if self._has_dense and turn % EPISODES_PERIOD:
             # Chance alone takes dozens of cases to use each fault, and a pass needs them all.
             wanted = self._untested if turn > WARM_UP_RUNS else ()
@@ -121,6 +153,9 @@ class RandomCases:
             if not case.is_dense:  # such a run passes only if each planned fault took effect on its role
                 tested.update(name for episode in case.episodes for name in episode.names)
             self._untested = [name for name in self._untested if name not in tested]
+            self._passed |= essentials_in(case)
+        elif not case_run.findings:
+            self._due |= (essentials_in(case) & essentials_of(self._space)) - self._passed
         if case.is_heavy and case_run.result.verdict == "valid":
             self._generator.throughput = verdict["measurements"].get("throughput")
         faults = {fault.fault for episode in case.episodes for fault in episode.faults}

@@ -67,18 +67,15 @@ class RealSpace:
 
     def without(self, lacks: Collection[str]) -> RealSpace:
         """Return the space without the faults that need a capability which a host `lacks`."""
+        faults = {**self.weather, **self.faults}
+        gone = [name for name, fault in faults.items() if not needs_of(fault, self.system).isdisjoint(lacks)]
+        return replace(self.without_faults(gone), may_mount=self.may_mount and "disks" not in lacks)
 
-        def possible(faults: Mapping[str, Fault]) -> dict[str, Fault]:
-            return {
-                name: fault
-                for name, fault in faults.items()
-                if needs_of(fault, self.system).isdisjoint(lacks)
-            }
-
-        may_mount = self.may_mount and "disks" not in lacks
-        return replace(
-            self, faults=possible(self.faults), weather=possible(self.weather), may_mount=may_mount
-        )
+    def without_faults(self, names: Collection[str]) -> RealSpace:
+        """Return the space without some faults."""
+        faults = {name: fault for name, fault in self.faults.items() if name not in names}
+        weather = {name: fault for name, fault in self.weather.items() if name not in names}
+        return replace(self, faults=faults, weather=weather)
 
     @property
     def tasks(self) -> list[str]:
@@ -89,6 +86,11 @@ class RealSpace:
     def outage_faults(self) -> list[str]:
         """The names of the faults that only keep nodes away from the others, so that those fall behind."""
         return [name for name, fault in self.faults.items() if fault.makes_outage]
+
+    @property
+    def has_outages(self) -> bool:
+        """Whether some nodes can be kept away for long, while the others serve."""
+        return bool(self.outage_faults) and all(room.spare for room in next(iter(self.rooms.values())))
 
     @property
     def is_cluster(self) -> bool:

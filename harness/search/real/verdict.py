@@ -1,7 +1,7 @@
 """The verdict of a search on real processes, as `explore --json` prints it.
 
 Without a finding a search is valid if its runs pass (`conclusion/doubts.py`), and each fault was in a valid
-run, where it was seen to take effect.
+run, where it was seen to take effect. So must each of the `essentials.py`.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from ...spec.members import read_members
 from ...store.run_journals import share_under_faults
 from ...verdict import Cause
 from .coverage import ERROR, LOG_LINE, assertions_in
+from .essentials import lacking_essentials, remarks_on_variations
 from .follow_up import settling_command
 
 if TYPE_CHECKING:
@@ -74,6 +75,7 @@ def verdict_of(
         "remarks": [
             *_first_alarm(progress),
             *filter(None, [progress.stuck, outage]),
+            *(remarks_on_variations(space) if summary.valid is True else ()),
             *progress.optional.remarks,
         ],
         "undecided": {
@@ -103,16 +105,18 @@ def _conclude(space: RealSpace, progress: Progress, is_known: Callable[[str], bo
     runs = f"{tally.runs:,} run{'' if tally.runs == 1 else 's'}"
     counts = _fault_counts(space, _valid(progress))
     impossible = set(progress.left_out)
-    if untested := [
+    untested = [
         name for name in map(space.title, space.faults) if not counts[name] and name not in impossible
-    ]:
-        faults = listed(untested, "or")
+    ]
+    lacking = [f"the fault {listed(untested, 'or')}"] if untested else []
+    lacking += lacking_essentials(space, [case_run.case for case_run in _valid(progress)], impossible)
+    if lacking:
         found = "No other violation" if tally.findings else "No violation"
         advice = "Give the search more time with --time-limit."
         doubts.append(
             Doubt(
                 Cause.TESTED_TOO_LITTLE,
-                f"{found} in {runs}, but no run that passed had the fault {faults}. {advice}",
+                f"{found} in {runs}, but no run that passed had {', nor '.join(lacking)}. {advice}",
             )
         )
     unknown = f", {len(tally.undecided)} of them inconclusive" if tally.undecided else ""

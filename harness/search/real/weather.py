@@ -5,7 +5,7 @@ can reach a different subset of the replicas, which exposes bugs such as a read 
 system has to serve meanwhile, so the short faults don't wait for it to recover.
 
 Otherwise such a case is like any other: it varies the workload and the settings, has maintenance, and goes on
-with ordinary faults once the system has recovered.
+with ordinary faults once the system has recovered. The first such case has failovers before those.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ...faults.plan import PlannedFault
 from ..generate.distributions import draws
 from .cases import DENSE, Episode, RealCase
+from .first_case import seconds_with_recoveries, with_failovers
 from .quick_faults import quick_faults
 
 if TYPE_CHECKING:
@@ -45,7 +46,10 @@ def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCas
     faults = [weather, *quick_faults(generator, case, random, lasts / 2, lasts)]
     faults += (generator.fault(case, task, lasts / 2, lasts / 2) for task in tasks)
     case = replace(case, episodes=(Episode(tuple(faults), DENSE),))
-    return generator.with_episodes(case, tasks, seconds) if seconds > 2 * lasts else case
+    if turn == 0:
+        case = with_failovers(space, case, seconds)
+    has_time = seconds > max(2 * lasts, seconds_with_recoveries(case.episodes) + lasts / 2)
+    return generator.with_episodes(case, tasks, seconds) if has_time else case
 
 
 def _strength(name: str, random: Draws) -> dict[str, Any]:

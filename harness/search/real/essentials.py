@@ -1,0 +1,55 @@
+"""What a search on real processes must have tried before it can pass, besides each of its faults.
+
+One run can have each fault briefly, and would still miss most bugs of elections and snapshots. So a pass also
+needs a contested election, a long outage and varied settings, as far as the system can have them. A user who
+names the faults gets no more than those. The simulator's cases vary all that in each run (`dense.py`).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...backends.capabilities import OWN_CLIENT, can
+from .cases import CONTEST, OUTAGE
+from .dense import has_dense_cases
+from .scripts import has_contests
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
+    from .cases import RealCase
+    from .space import RealSpace
+
+VARIED = "varied"
+IN_WORDS = {CONTEST: "a contested election", OUTAGE: "a long outage", VARIED: "one of its `variations`"}
+NO_VARIATIONS = (
+    "The adapter has no `variations`, so snapshots and compaction may never have happened. If the server has "
+    'a threshold for those, make it one of the `settings`, and add `variations = {"that_setting": [50]}`.'
+)
+
+
+def essentials_of(space: RealSpace) -> set[str]:
+    """Return which of the three a search needs."""
+    if space.has_named_faults or has_dense_cases(space):
+        return set()
+    is_possible = {CONTEST: has_contests(space), OUTAGE: space.has_outages, VARIED: bool(space.variations)}
+    return {name for name, possible in is_possible.items() if possible}
+
+
+def essentials_in(case: RealCase) -> set[str]:
+    """Return which of the three a case has."""
+    found = {episode.length for episode in case.episodes}.intersection((CONTEST, OUTAGE))
+    return found | {VARIED} if case.settings else found
+
+
+def lacking_essentials(space: RealSpace, passed: Iterable[RealCase], left_out: Collection[str]) -> list[str]:
+    """Name what none of the `passed` cases had. `left_out` are the faults that a host can't have."""
+    lacking = essentials_of(space.without_faults(left_out)).difference(*map(essentials_in, passed))
+    return [words for name, words in IN_WORDS.items() if name in lacking]
+
+
+def remarks_on_variations(space: RealSpace) -> list[str]:
+    """Return advice for a pass of a server whose settings were never varied."""
+    if space.system.variations or not can(space.system, OWN_CLIENT):
+        return []
+    return [NO_VARIATIONS]

@@ -1,0 +1,114 @@
+"""Plans the faults that react to what a cluster does, for a search on real processes (`faults/script.py`).
+
+Fewer other faults accompany a chase than in simulation. In a real run each fault must be seen to take effect,
+and a leader that is cut off never confirms the removal of a member. The simulator needs neither contests nor
+brief leaders, since it can strike right after a single message.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ...errors import UsageError
+from ...faults.base import check_usable
+from ...faults.contest import FEWEST_NODES
+from ...faults.kinds.network import Slow
+from ...faults.kinds.partition import Partition
+from ...faults.kinds.process import Kill, Pause, PowerCut
+from ...faults.plan import MOVED, SERVED, PlannedFault, Trigger
+from .cases import BRIEF_LEADERS, CHASE, CONTEST, Episode
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from random import Random
+
+    from .space import RealSpace
+
+WAITS = 3
+"""A partition keeps moving to the node that serves for this many of the system's recovery times.
+
+It mostly stays at one node for far less than one recovery time.
+"""
+MAX_WAIT_SECONDS = 10.0
+ELECTION_WAIT_SECONDS = 5.0
+"""A contest and brief leaders count on an election within `recovery`, and within this time at most."""
+CONTEST_WAITS, UNSEEN_CONTEST_WAITS, BRIEF_LEADERS_WAITS = 2.0, 3.6, 3.0
+"""How many such waits those last. A contest takes longer if the system names no leader."""
+DELAYS = (0.07, 0.1)
+"""Their delay must exceed the time to notice a new leader, and fit into an election timeout three times."""
+
+
+def chase(space: RealSpace, random: Random) -> Episode | None:
+    """Return a partition that follows the serving node, or None if the search has no partitions."""
+    if Partition.name not in space.faults:
+        return None
+    wait = min(space.system.recovery, MAX_WAIT_SECONDS)
+    how = {"majority": random.choice([0.0, 0.2]), "heal": random.choice([0.0, 0.4])}
+    faults = [PlannedFault("", Partition.name, wait, when=Trigger(SERVED, how, until=WAITS * wait))]
+    if _can_hold(space) and random.random() < 0.5:
+        when = Trigger(MOVED, {"share": 0.5}, until=WAITS * wait)
+        faults.append(PlannedFault("", Partition.name, wait, when=when, parameters={"hold": True}))
+    return Episode(tuple(faults), CHASE)
+
+
+def has_contests(space: RealSpace) -> bool:
+    """Return whether a search can hold contested elections."""
+    return _can_delay_elections(space) and _crash_of(space) is not None
+
+
+def contest(space: RealSpace, random: Random) -> Episode | None:
+    """Return elections whose voter is restarted (`faults/contest.py`), or None if there can be none."""
+    if not has_contests(space) or (crash := _crash_of(space)) is None:
+        return None
+    companions = {crash: {"keep": 0} if crash == PowerCut.name else {}}
+    if Pause.name in space.faults:
+        companions[Pause.name] = {}
+    waits = CONTEST_WAITS if space.system.leaders else UNSEEN_CONTEST_WAITS
+    return Episode(_script(space, random, "contest", waits, companions), CONTEST)
+
+
+def brief_leaders(space: RealSpace, random: Random) -> Episode | None:
+    """Return leaders that are cut off early (`faults/brief_leaders.py`), or None if there can be none."""
+    if not (_can_delay_elections(space) and space.system.leaders):
+        return None
+    return Episode(_script(space, random, "brief", BRIEF_LEADERS_WAITS, {}), BRIEF_LEADERS)
+
+
+def _script(
+    space: RealSpace, random: Random, name: str, waits: float, companions: Mapping[str, Mapping[str, Any]]
+) -> tuple[PlannedFault, ...]:
+    """Return a script's entries: its partition, a delay, and other companions with their parameters."""
+    wait = min(space.system.recovery, ELECTION_WAIT_SECONDS)
+    until = round(waits * wait, 3)
+    moved = Trigger(MOVED, until=until)
+    delay = {"delay": round(random.uniform(*DELAYS), 3)}
+    return (
+        PlannedFault("", Partition.name, wait, when=Trigger(SERVED, {name: True}, until=until)),
+        *(
+            PlannedFault("", fault, wait, when=moved, parameters=parameters)
+            for fault, parameters in {Slow.name: delay, **companions}.items()
+        ),
+    )
+
+
+def _can_delay_elections(space: RealSpace) -> bool:
+    faults = {**space.weather, **space.faults}
+    has_faults = type(faults.get(Partition.name)) is Partition and type(faults.get(Slow.name)) is Slow
+    has_voter = space.is_cluster and len(next(iter(space.rooms.values()))[0].nodes) >= FEWEST_NODES
+    return has_faults and has_voter and space.system.recovery <= MAX_WAIT_SECONDS
+
+
+def _crash_of(space: RealSpace) -> str | None:
+    """Return the fault that restarts a voter. A power cut also shows a vote that was not synced."""
+    tolerated = space.system.tolerated()
+    return next(
+        (name for name in (PowerCut.name, Kill.name) if name in space.faults and name in tolerated), None
+    )
+
+
+def _can_hold(space: RealSpace) -> bool:
+    try:
+        check_usable(Partition.name, Partition(hold=True), str(space.fixed.on), space.system)
+    except UsageError:
+        return False
+    return True

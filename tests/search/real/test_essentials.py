@@ -1,0 +1,95 @@
+"""A search gets to each kind of fault in its first runs, and passes only once it has tried the essentials."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+import splitbrain
+from splitbrain.report.story.build import story_of
+from splitbrain.runner.prepare import RunOptions
+from splitbrain.search.real.progress import CaseRun, Progress
+from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.space import open_space
+from splitbrain.search.real.verdict import verdict_of
+from splitbrain.store.run_journals import RunResult
+from tests.search.real.test_scenarios import first_cases
+
+TEXTBOOK = Path(__file__).parents[3] / "benchmarks/textbook"
+STORE = f"{TEXTBOOK}/stores.py:RaftForgottenVote"
+
+
+@pytest.fixture(scope="module")
+def store():
+    return open_space(RunOptions(STORE))
+
+
+def lengths(case):
+    return [episode.length for episode in case.episodes]
+
+
+def ended(space, case, verdict="valid"):
+    result = RunResult(system="store", started="", seed=case.seed, verdict=verdict)
+    return CaseRun(case, case.plan(space), result, 1.0)
+
+
+def verdict_after(space, cases):
+    return verdict_of(space, Progress([ended(space, case) for case in cases]), 0)
+
+
+def test_the_first_minute_has_each_fault_and_a_contest(store):
+    case = RandomCases(store, 0, Progress()).next_case(54, may_be_heavy=True)
+    assert {name for episode in case.episodes for name in episode.names} >= set(store.faults)
+    assert "contest" in lengths(case)
+    assert set(case.plan(store).unclaimed) == {"slow", "kill", "stop", "lost-reply", "connection-reset"}
+
+
+def test_the_second_case_has_the_smallest_thresholds_and_the_failovers():
+    first, second = first_cases(open_space(RunOptions("etcd")), 2)
+    assert not first.settings
+    assert second.settings == {"snapshot_count": 100}
+    assert "brief leaders" in lengths(second)
+    assert ["others", "leader"] in [[fault.target for fault in each.faults] for each in second.episodes]
+
+
+def test_a_pass_needs_a_long_outage_and_gets_it_in_the_third_run(store):
+    cases = first_cases(store, 3)
+    verdict = verdict_after(store, cases[:2])
+    assert verdict["valid"] == "unknown"
+    assert "no run that passed had a long outage." in verdict["reason"]
+    verdict = verdict_after(store, cases)
+    assert verdict["valid"] is True
+    assert "has no `variations`" in verdict["remarks"][0]
+
+
+def test_a_pass_needs_a_contest_and_a_variation(store):
+    varied = replace(store, variations={"bug": [False]})
+    first, *others = (replace(case, settings={}) for case in first_cases(varied, 3))
+    first = replace(first, episodes=tuple(each for each in first.episodes if each.length != "contest"))
+    reason = verdict_after(varied, [first, *others])["reason"]
+    assert "a contested election, nor one of its `variations`." in reason
+
+
+def test_what_an_undecided_run_had_comes_again(store):
+    source = RandomCases(store, 0, Progress())
+    first, *_ = (source.next_case(300, may_be_heavy=True) for _ in range(3))
+    source.learn(ended(store, first, "unknown"), {}, None)
+    assert "contest" in lengths(source.next_case(300, may_be_heavy=True))
+
+
+def test_whoever_names_the_faults_needs_no_others():
+    space = open_space(RunOptions(STORE, faults=("kill",)))
+    assert verdict_after(space, first_cases(space, 1))["valid"] is True
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+@pytest.mark.needs("nft")
+def test_a_contest_finds_a_forgotten_vote_and_the_story_names_the_voter(tmp_path, fuse):
+    plan = TEXTBOOK.parents[1] / "docs/examples/plans/contest.json"
+    verdict = splitbrain.run(STORE, plan=plan, settings={"bug": True}, store=tmp_path).to_json()
+    (violation,) = (each for each in verdict["violations"] if each["kind"] == "ES")
+    leaders = [note["node"] for note in violation["evidence"]["notes"]]
+    (voter,) = {"n1", "n2", "n3"}.difference(leaders)
+    remark = story_of({**verdict, "violations": [violation]}).remarks[0]
+    assert f"{voter} was restarted after answering {leaders[0]}, and then asked by {leaders[1]}." in remark
