@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ..workloads.base import Workload
 
 KEYED = ("register", "read-write", "kv", "lin-kv")
-KEYS_KEPT = 8
+KEYS_IN_DOUBT = 4
 FIRST_NUMBER = 7 * 10**8
 """Where the numbers of new keys and values begin, far above those of `cut_off_reads.py`."""
 
@@ -52,8 +52,9 @@ class ScriptedClients(Generator):
         self._status = status
         self._being_written: dict[int, Any] = {}
         """The key of each open write, by thread."""
-        self._written: deque[Any] = deque(maxlen=KEYS_KEPT)
-        """The key of the last acknowledged write, and those of later writes that may have taken effect."""
+        self._acknowledged: deque[Any] = deque(maxlen=1)
+        self._in_doubt: deque[Any] = deque(maxlen=KEYS_IN_DOUBT)
+        """The keys of the last writes that have timed out, if none was acknowledged since."""
         self._has_keys = workload.name in KEYED
         """Whether this generator makes the writes that are read. Otherwise the workload does."""
         self._some_key: Any = None
@@ -83,7 +84,7 @@ class ScriptedClients(Generator):
 
     def _operation_for(self, order: Order | None) -> Any:
         """Return the operation that a client sends under an order, or None for one of the workload."""
-        keys = list(dict.fromkeys([*self._written, *self._being_written.values()]))
+        keys = list(dict.fromkeys([*self._acknowledged, *self._in_doubt, *self._being_written.values()]))
         if keys and order == "read":
             return self._workload.read_back(keys[self._reads % len(keys)], self._options)
         if order == "write" and self._has_keys and self._some_key is not None:
@@ -110,10 +111,11 @@ class ScriptedClients(Generator):
                 self._being_written[thread] = event.key
         elif thread in self._being_written:
             key = self._being_written.pop(thread)
-            if event.type != "fail" and event.fields.get("applied") is not False:
-                if event.type == "ok":
-                    self._written.clear()
-                self._written.append(key)
+            if event.type == "info":
+                self._in_doubt.append(key)
+            elif event.type == "ok" and event.fields.get("applied") is not False:
+                self._acknowledged.append(key)
+                self._in_doubt.clear()
 
     def _node_of(self, thread: int) -> str:
         return self._nodes[thread % len(self._nodes)]
