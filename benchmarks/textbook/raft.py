@@ -223,6 +223,8 @@ class Raft(Node):
         """Return the commit index, once a follower has confirmed that this node still leads."""
         term = self.term
         index = self.commit
+        if self.leads(term) and self.bug == "early-read" and not self.knows_all_commits():
+            return {"index": index, "term": term}  # Its election has only just shown that it leads.
         if not self.leads(term) or not self.knows_all_commits():
             return REFUSED
         if self.bug != "stale-read":
@@ -236,7 +238,7 @@ class Raft(Node):
     def knows_all_commits(self) -> bool:
         if self.bug == "old-term-commit":
             return self.commit >= self.inherited
-        return self.entry(self.commit)["term"] == self.term or self.bug == "early-read"
+        return bool(self.entry(self.commit)["term"] == self.term)
 
     async def forward(self, operation: Message) -> Message:
         """Hand a write to the leader, and try again if its answer doesn't come."""

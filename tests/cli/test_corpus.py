@@ -21,6 +21,8 @@ MISSING = {
     "fastlin/queue/nonlin_simple_0.jsonl": "--model queue, or --model fifo-queue",
 }
 """The option that a file needs: its system held something else than null at first, or might keep no order."""
+NEVER_READ = "elle-cli/jepsen/counter.edn"
+"""It is published as valid, but has no read, so no counter could have failed it."""
 
 
 @pytest.fixture(scope="module")
@@ -43,6 +45,8 @@ def test_each_verdict_is_right_or_names_the_missing_option(verdicts):
         option = MISSING.get(entry["file"])
         if option is not None:
             right = verdict["valid"] == "unknown" and f"use {option}." in verdict["reason"]
+        elif entry["file"] == NEVER_READ:
+            right = verdict["valid"] == "unknown" and verdict["reason"].startswith("No read succeeded")
         elif "strongest" in entry:
             continue  # their levels are weaker than what `check` asks for
         else:
