@@ -10,14 +10,14 @@ import pytest
 from splitbrain.testing import simulate
 from tests.fixtures.command import call
 from tests.judging.habits import HABITS
-from tests.judging.test_every_defect import COMMANDS, RUN, explore
+from tests.judging.test_every_defect import RUN, campaign_that_can_pass, explore, run_simulated
 
 # A verdict needs 100 seeds. With this habit a seed takes about 2 s of processor time, since many of its
 # cases wait out the judge's patience, and are then repeated for longer.
-LONG_SEARCH = (explore, "KeepsClientsAtOneNode")
+SLOW_HABIT = "KeepsClientsAtOneNode"
 SIMULATIONS = [
-    pytest.param(*case, marks=pytest.mark.timeout(900) if case == LONG_SEARCH else ())
-    for case in product(COMMANDS, HABITS)
+    pytest.param(command, habit, marks=pytest.mark.timeout(900) if habit == SLOW_HABIT else ())
+    for command, habit in product([run_simulated, explore, campaign_that_can_pass], HABITS)
 ]
 
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from splitbrain.backends.sim.overrides import CrashPoint
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.runner.prepare import RunOptions, prepare
-from splitbrain.search.generate.cases import surveyed
+from splitbrain.search.generate.cases import draw_case, surveyed
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.task import Task
 from splitbrain.shrink.shrinker import shrink
@@ -18,6 +18,7 @@ from splitbrain.simulation.follow_up import nth_follow_up, settle
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.systems.contract import SECOND
+from tests.judging.test_every_defect import write_store
 
 STALLING = Path(__file__).with_name("stalling.py")
 LESSENED = Path(__file__).parents[1] / "judging" / "lessened.py"
@@ -129,3 +130,12 @@ def test_an_outage_is_not_shrunk_to_fewer_nodes_than_the_system_needs():
 def test_final_reads_that_have_never_worked_prove_no_stall():
     first, _ = judged(short_case(f"{STALLING.with_name('flawed.py')}:Unreadable"))
     assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
+
+
+@pytest.mark.costly
+def test_a_case_in_which_all_clients_waited_for_lost_requests_is_explained(tmp_path):
+    case = draw_case(write_store(tmp_path, {"how": "serves", "node": "gateway2"}), (), 69, limits=Limits())
+    resolved = resolve(case)
+    outcome = simulate(case, resolved)
+    assert assess(resolved, outcome).outage
+    assert settle(resolved, outcome).assessment.is_explained
