@@ -35,6 +35,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
 SYMPTOM = "symptom"
+WRITTEN_AS_OFTEN = "written_as_often"
+"""The judge notes here that writes explain each repeated value. Findings stored without it keep their IDs."""
 LOST_WRITE, STALE_READ, MISSED_WRITE = "lost write", "stale read", "stale read or lost write"
 UNWRITTEN = "read of a value that nobody wrote"
 BY_SOURCE = {"another-key": "read of another key's value", "refused-write": "refused write took effect"}
@@ -227,14 +229,17 @@ def missed_a_write(evidence: Mapping[str, Any]) -> bool:
 
 
 def has_repeated_value(evidence: Mapping[str, Any]) -> bool:
-    """Return whether the non-linearizable result contains a value more often than it was written."""
+    """Return whether the non-linearizable result contains a value twice, which no second write explains."""
+    return not evidence.get(WRITTEN_AS_OFTEN) and bool(repeated_values(evidence))
+
+
+def repeated_values(evidence: Mapping[str, Any]) -> dict[str, int]:
+    """Return the values that the non-linearizable result contains more than once, with how often."""
     found = (_blamed(evidence) or {}).get("result")
     values = [operation.get("value") for operation in evidence.get("operations", ())]
     if isinstance(found, str):
         written = {value for value in values if isinstance(value, str) and value}
         # Split a text of appends into the written values. Try the longest first: "v1" is no part of "v10".
         found = re.findall("|".join(map(re.escape, sorted(written, key=len, reverse=True))) or "$^", found)
-    if not isinstance(found, list):
-        return False
-    writes = Counter(map(repr, values))
-    return any(count > max(1, writes[value]) for value, count in Counter(map(repr, found)).items())
+    counts = Counter(map(repr, found if isinstance(found, list) else ()))
+    return {value: count for value, count in counts.items() if count > 1}

@@ -21,11 +21,22 @@ An operation's `invoke` and `complete` are positions in the history.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING, Any
 
-from ..findings.titles import LOST_WRITE, MISSED_WRITE, READS, STALE_READ, SYMPTOM, UNWRITTEN, missed_a_write
+from ..findings.titles import (
+    LOST_WRITE,
+    MISSED_WRITE,
+    READS,
+    STALE_READ,
+    SYMPTOM,
+    UNWRITTEN,
+    WRITTEN_AS_OFTEN,
+    missed_a_write,
+    repeated_values,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -46,6 +57,8 @@ def with_symptoms(result: CheckResult, history: History, isolated: Collection[in
 
     `isolated` has the positions of the operations that were answered by a node that was cut off or paused.
     """
+    if any(repeated_values(violation.evidence) for violation in result.violations):
+        result = replace(result, violations=tuple(map(with_repetitions_explained, result.violations)))
     keys = [
         violation.evidence.get("key") for violation in result.violations if missed_a_write(violation.evidence)
     ]
@@ -54,6 +67,16 @@ def with_symptoms(result: CheckResult, history: History, isolated: Collection[in
     operations = [op for op in history if op.key in keys and op.status != "fail"]
     named = (_name_symptom(violation, operations, isolated) for violation in result.violations)
     return replace(result, violations=tuple(named))
+
+
+def with_repetitions_explained(violation: Violation) -> Violation:
+    """Note in a violation's evidence if each value that was found several times was written as often."""
+    evidence = violation.evidence
+    writes = Counter(repr(operation.get("value")) for operation in evidence.get("operations", ()))
+    repeated = repeated_values(evidence)
+    if not repeated or any(count > writes[value] for value, count in repeated.items()):
+        return violation
+    return replace(violation, evidence={**evidence, WRITTEN_AS_OFTEN: True})
 
 
 def _name_symptom(
