@@ -47,7 +47,8 @@ def copy_run(run: Path, target: Path) -> None:
     for file in (*records, *code):
         path = file.relative_to(run)
         is_own = file.is_file() and file.resolve() == run.resolve() / path  # a link may lead to any file
-        if is_own and (file.stat().st_size or path.parts[0] == CODE):  # a package needs its `__init__.py`
+        # A package needs its `__init__.py`, and a run that crashed at its start has an empty history.
+        if is_own and (file.stat().st_size or path.parts[0] == CODE or file == RunDirectory(run).history):
             (target / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, target / path)
 

@@ -70,9 +70,11 @@ class Steps:
 
 
 def why_fault_never_came(fault: Occurrence) -> str:
-    """Return why a fault that waited for a trigger did not begin, or "" if it did or had no trigger."""
+    """Return why a fault did not begin at its trigger, or failed with an error. Otherwise return ""."""
     name = fault.entry.fault
     trigger = fault.entry.when
+    if fault.began is not None and fault.took_effect is False and fault.error:
+        return f"The fault {name} had no effect. {fault.error}"
     if trigger is None or not (fault.began is None or fault.injection is None):
         return ""
     if fault.triggered is not None:
@@ -80,18 +82,10 @@ def why_fault_never_came(fault: Occurrence) -> str:
     return f"The trigger {trigger.effect!r} of the fault {name} never fired."
 
 
-def why_real_fault_did_not_work(
-    fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord]
+def why_fault_was_idle(
+    fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord], *, is_real: bool
 ) -> str:
-    """Return why a fault on real processes had no effect although its nodes were up, or ""."""
-    has_failed = fault.injection is not None and fault.took_effect is False
-    if not has_failed or why_fault_was_idle(fault, down, nodes):
-        return ""
-    return f"The fault {fault.entry.fault} had no effect. {fault.error or ''}".rstrip()
-
-
-def why_fault_was_idle(fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord]) -> str:
-    """Return why a fault was needless, or "". `down` are the nodes that were down when the test began it."""
+    """Return why a fault did nothing, or "". `down` are the nodes that were down when the test began it."""
     name = fault.entry.fault
     trigger = fault.entry.when
     if fault.began is None or fault.injection is None:
@@ -103,7 +97,12 @@ def why_fault_was_idle(fault: Occurrence, down: frozenset[str], nodes: Mapping[s
         missed = list(fault.nodes)
     else:
         missed = []
-    return f"The fault {name} did nothing to {' and '.join(missed)}, which was down." if missed else ""
+    if missed:
+        return f"The fault {name} did nothing to {' and '.join(missed)}, which was down."
+    # A simulated fault can't fail to work. A real one may have worked, but ended before that was seen.
+    if is_real and fault.took_effect is False:
+        return f"The fault {name} was not seen to have an effect."
+    return ""
 
 
 def _has_started(node: NodeRecord, fault: Occurrence) -> bool:

@@ -18,7 +18,7 @@ from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import prepare_again
 from splitbrain.spec.run_spec import RunSpec
 from splitbrain.systems.raft.system import RaftSystem
-from splitbrain.testing import Cluster, IdleStep, NeverHappened, ViolationFound
+from splitbrain.testing import Cluster, IdleStep, Inconclusive, NeverHappened, ViolationFound
 
 pytestmark = pytest.mark.filterwarnings("error::splitbrain.testing.IdleStep")
 
@@ -161,7 +161,7 @@ def test_a_real_step_that_did_nothing_is_named():
     cluster = Cluster("kv", workload="register", on="local").start()
     cluster.begin("kill", "n1", when="persist nothing")
     cluster.call("write", "x", 1)
-    with pytest.raises(IdleStep, match="never fired"):
+    with pytest.raises(Inconclusive, match="never fired"):
         cluster.check()
 
 

@@ -24,7 +24,7 @@ from ...faults.plan import Trigger
 from ...plugins import registry
 from ...support.durations import as_seconds
 from ...support.typed_json import from_json
-from ..idle_steps import why_fault_never_came, why_fault_was_idle, why_real_fault_did_not_work
+from ..idle_steps import why_fault_never_came, why_fault_was_idle
 from ..message_types import why_dropped
 from ..operations import Load, Names, as_json
 from ..simulating import named, require_findable
@@ -70,9 +70,9 @@ class Faults(Messages):
         __tracebackhide__ = True
         down = frozenset(self.nodes).difference(self.up)
         begun = self._begin(fault, target, seconds, when, parameters)
-        self._steps.watch(lambda: why_fault_was_idle(begun, down, self._node_records()))
-        if self._is_real:  # a simulated fault can't fail to work
-            self._awaited_faults.watch(lambda: why_real_fault_did_not_work(begun, down, self._node_records()))
+        self._steps.watch(
+            lambda: why_fault_was_idle(begun, down, self._node_records(), is_real=self._is_real)
+        )
         self._awaited_faults.watch(lambda: why_fault_never_came(begun))
         return begun
 
