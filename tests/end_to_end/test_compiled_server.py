@@ -58,7 +58,8 @@ def printed(text, verb):
 
 
 def finding_page(desk):
-    desk.type("serve", *STORE, "--html", "../pages")
+    # A run's own page needs its code, which this desk has not allowed.
+    assert "could not be made" in desk.type("serve", *STORE, "--html", "../pages", codes=[2])
     return min(desk.folder.parent.glob("pages/finding-*.html")).read_text()
 
 

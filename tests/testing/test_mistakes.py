@@ -224,6 +224,7 @@ def test_a_final_read_in_the_middle_of_a_scenario_may_be_stale():
     with Cluster(CutOffReplica) as cluster:
         cluster.isolate("n2")
         cluster.call("add", "set", 1, at="n1")
+        cluster.run(0.3)  # so that the partition has certainly stopped a packet
         assert cluster.call("final-read", "set", at="n2") == []
 
 
