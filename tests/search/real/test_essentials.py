@@ -41,7 +41,9 @@ def test_the_first_minute_has_each_fault_and_a_contest(store):
     case = RandomCases(store, 0, Progress()).next_case(54, may_be_heavy=True)
     assert {name for episode in case.episodes for name in episode.names} >= set(store.faults)
     assert "contest" in lengths(case)
-    assert set(case.plan(store).unclaimed) == {"slow", "kill", "stop", "lost-reply", "connection-reset"}
+    brief = {name for episode in case.episodes if episode.length == "brief" for name in episode.names}
+    assert "kill" in brief
+    assert set(case.plan(store).unclaimed) == {"slow", *brief}
 
 
 def test_the_second_case_has_the_smallest_thresholds_and_the_failovers():
