@@ -9,6 +9,7 @@ from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
 from splitbrain.report.real_search import render_search
+from splitbrain.search.real.essentials import NO_VARIATIONS
 from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.runs import Capacity
 from splitbrain.search.real.search import Budget
@@ -51,7 +52,8 @@ def check_some(space, seed):
         broken, _, had_outage = searched(space, world)
         twin, _, _ = searched(space, replace(world, symptom=None))
         event(f"outage: {had_outage}, broken: {broken['valid']}, twin: {twin['valid']}")
-        assert broken["remarks"] == twin["remarks"] == []
+        for verdict in (broken, twin):
+            assert verdict["remarks"] == [NO_VARIATIONS] * (verdict["valid"] is True)
         assert not (had_outage and broken["valid"] is True), broken["reason"]
         assert twin["valid"] is not False, twin["violations"]
         if world.overload[0] == world.overload[1]:
