@@ -26,5 +26,5 @@ def remarks_on_contest(faults: Sequence[StoredFault], moment: float, *, is_outag
         was, it_has = ("was", "It has") if len(restart.nodes) == 1 else ("were", "They have")
         yield (
             f"At {restart.began:.3f} s, {listed(restart.nodes)} {was} restarted after answering {first}, and "
-            f"then asked by {second}. {it_has} probably forgotten a vote or a promise for {first}."
+            f"then asked by {second}. {it_has} probably forgotten a vote for {first}."
         )
