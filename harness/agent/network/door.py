@@ -5,8 +5,11 @@ before its start, this host accepts a stranger's TCP connection only at a port t
 service's (`ports.py`). A service that starts during the run takes its first strangers a moment late, when
 they repeat their request. What is dropped is the host's own answer, so traffic that it forwards is not hit.
 
-UDP has no such answer, and a request can't be told from the reply that another program waits for. So a
-node's UDP port is closed when it is first seen.
+UDP has no such answer. A stranger's datagram is taken only at another service's port, or if a program of this
+host has lately asked that address something, as it does a name server. The firewall notes those addresses
+itself. The kernel's tracking of connections would too, but a test's many connections could fill its table.
+
+A port that is known to be a node's is closed before anything is forwarded, so also if Docker publishes it.
 
 Behind NAT, a caller has another address than it knows of. So whoever sends the run's token to a server's
 probe port is admitted too, as the controller and all peers do while the cluster forms.
@@ -28,9 +31,11 @@ from .aliases import own_addresses
 from .firewall import Rule, find_firewall, name_for
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable
 
     from ..launch import Site
+
+ALL_ADDRESSES = ("0.0.0.0/0", "::/0")
 
 
 class Door:
@@ -52,13 +57,10 @@ class Door:
         self._ports = site.ports
         self._probe_ports = {("udp", site.addresses[node][2]) for node in site.residents}
         self._has_ipv6 = Path("/proc/net/if_inet6").exists()
-        self._rules: list[Rule] = []
         try:
-            name = name_for(site.folder / "door")
-            firewall = find_firewall(name, UndoJournal(site.folder), lead="", hits_forwarded=False)
-            self._replace: Callable[[list[Rule]], None] = firewall.replace
-            if NEED_DISKS.intersection(site.needs) and not is_privileged():
-                self._replace = in_this_namespace(firewall.replace)
+            journal = UndoJournal(site.folder)
+            self._outer = _Rules(site, "outer-door", journal, hits_forwarded=True)
+            self._inner = _Rules(site, "inner-door", journal, hits_forwarded=False)
             self._apply()
         except OSError as error:
             raise LaunchError(
@@ -78,15 +80,48 @@ class Door:
             self._apply()
 
     def _apply(self) -> None:
-        admitted = [address for address in sorted(self._admitted) if self._has_ipv6 or ":" not in address]
+        guests = [Rule(address, action="accept") for address in self._usable(self._admitted)]
         ours = sorted(self._ports.ours - self._probe_ports)
-        others = sorted(port for protocol, port in self._ports.others if protocol == "tcp")
-        rules = [Rule(address, action="accept") for address in admitted]
-        rules += [Rule(None, port, counter="", protocol=protocol) for protocol, port in ours]
+        closed = [Rule(None, port, counter="", protocol=protocol) for protocol, port in ours]
+        self._outer.set([*guests, *closed])
+        to_guests = [rule._replace(leaving=True) for rule in guests]
+        self._inner.set([*guests, *to_guests, *self._for_tcp(), *self._for_udp()])
+
+    def _for_tcp(self) -> list[Rule]:
         answer = Rule(None, counter="", leaving=True, is_syn_ack=True)
-        rules += [answer._replace(peer=address, action="accept") for address in admitted]
-        rules += [answer._replace(port=port, action="accept") for port in others]
-        rules.append(answer)
+        others = sorted(port for protocol, port in self._ports.others if protocol == "tcp")
+        return [*(answer._replace(port=port, action="accept") for port in others), answer]
+
+    def _for_udp(self) -> list[Rule]:
+        datagram = Rule(None, counter="", protocol="udp")
+        services = self._ports.others | self._probe_ports
+        rules = [
+            # A service's reply doesn't count as a question, or any stranger could have itself remembered.
+            datagram._replace(port=port, action="accept", leaving=leaving)
+            for port in sorted(port for protocol, port in services if protocol == "udp")
+            for leaving in (False, True)
+        ]
+        rules += [datagram._replace(port=port, action="accept") for port in sorted(self._ports.connected)]
+        for anyone in self._usable(ALL_ADDRESSES):
+            rules.append(datagram._replace(peer=anyone, action="remember", leaving=True))
+            rules.append(datagram._replace(peer=anyone, action="accept", is_remembered=True))
+        return [*rules, datagram]
+
+    def _usable(self, addresses: Iterable[str]) -> list[str]:
+        return [address for address in sorted(addresses) if self._has_ipv6 or ":" not in address]
+
+
+class _Rules:
+    """A firewall of the door, which is written only when its rules change."""
+
+    def __init__(self, site: Site, name: str, journal: UndoJournal, *, hits_forwarded: bool) -> None:
+        firewall = find_firewall(name_for(site.folder / name), journal, "", hits_forwarded=hits_forwarded)
+        self._replace: Callable[[list[Rule]], None] = firewall.replace
+        if NEED_DISKS.intersection(site.needs) and not is_privileged():
+            self._replace = in_this_namespace(firewall.replace)
+        self._rules: list[Rule] = []
+
+    def set(self, rules: list[Rule]) -> None:
         if rules != self._rules:
             self._replace(rules)
             self._rules = rules

@@ -30,10 +30,13 @@ PRIORITY = -450
 """The priority of our chains: before the kernel's defragmentation (-400)."""
 
 RULES = "firewall rules"
+ADDRESS_TYPES = {"ip": "ipv4_addr", "ip6": "ipv6_addr"}
 
 MILLION = 1_000_000
 IP_HEADER_BYTES = 20
 IPV6_HEADER_BYTES = 40
+REMEMBERED_SECONDS = 120
+"""How long the action "remember" keeps an address. The kernel's own firewall waits as long for UDP."""
 
 
 class Rule(NamedTuple):
@@ -45,21 +48,33 @@ class Rule(NamedTuple):
     peer: str | None
     port: int | None = None
     loss: float = 1.0
-    action: Literal["drop", "accept", "count", "queue"] = "drop"
+    action: Literal["drop", "accept", "count", "queue", "remember"] = "drop"
+    """The last notes the address to which a packet leaves, for `is_remembered`."""
     counter: str | None = None
     """By default, drops count as "dropped", or as "lost" if by chance. "" counts nothing."""
     leaving: bool = False
     protocol: Literal["tcp", "udp", "icmpv6"] = "tcp"
-    """The protocol to which the ports refer. A rule for "icmpv6" matches that, without a port."""
+    """The protocol to which the ports refer. A rule without a port matches all protocols if this is "tcp"."""
     header_words: int | None = None
     """Match only TCP segments without data whose header has this length."""
     peer_port: int | None = None
     is_syn_ack: bool = False
     """Match only the TCP segment with which a listener accepts a connection."""
+    is_remembered: bool = False
+    """Match only what arrives from an address that was remembered. That needs a `peer`, for its family."""
 
     @property
     def ipv6(self) -> bool:
         return ":" in (self.peer or "") or self.protocol == "icmpv6"
+
+    @property
+    def family(self) -> str:
+        return "ip6" if self.ipv6 else "ip"
+
+    @property
+    def is_for_any_udp_port(self) -> bool:
+        """Such a rule still asks for a port, so that it leaves the later fragments of a datagram alone."""
+        return self.protocol == "udp" and self.port is None and self.peer_port is None
 
     @property
     def counted_as(self) -> str:
@@ -110,12 +125,12 @@ class Firewall(ABC):
 class Nftables(Firewall):
     """Our own nftables table. Each change is one transaction, and the counters survive it.
 
-    With `hits_forwarded`, the rules for leaving packets also match those that this host only forwards.
+    Without `hits_forwarded`, the rules match only the packets of this host's own sockets.
     """
 
     def __init__(self, name: str, journal: UndoJournal, *, hits_forwarded: bool = True) -> None:
         super().__init__(name, journal)
-        self._leaving_hook = "postrouting" if hits_forwarded else "output"
+        self._hooks = ("prerouting", "postrouting") if hits_forwarded else ("input", "output")
         self._there = False
         self._rule_count = 0
         """The number of our rules, or 0 if they only accept. Then nobody needs to know that they are gone."""
@@ -145,20 +160,33 @@ class Nftables(Firewall):
         table = f"inet {self._name}"
         lines = [f"add table {table}"]
         lines += [f"add counter {table} {name}" for name in {rule.counted_as for rule in rules} if name]
-        for chain, hook in (("arriving", "prerouting"), ("leaving", self._leaving_hook)):
+        for family in {rule.family for rule in rules if rule.action == "remember"}:
+            kind = f"type {ADDRESS_TYPES[family]}; flags dynamic, timeout; timeout {REMEMBERED_SECONDS}s;"
+            lines.append(f"add set {table} remembered_{family} {{ {kind} }}")
+        for chain, hook in zip(("arriving", "leaving"), self._hooks, strict=True):
             lines.append(f"add chain {table} {chain} {{ type filter hook {hook} priority {PRIORITY}; }}")
             lines.append(f"flush chain {table} {chain}")
         lines += [f"add rule {table} {self._words(rule)}" for rule in rules]
         return "\n".join(lines) + "\n"
 
+    @classmethod
+    def _words(cls, rule: Rule) -> str:
+        remember = f"update @remembered_{rule.family} {{ {rule.family} daddr }}"
+        action = {"count": "", "remember": remember}.get(rule.action, rule.action)
+        counter = f"counter name {rule.counted_as}" if rule.counted_as else ""
+        chain = "leaving" if rule.leaving else "arriving"
+        return " ".join(filter(None, [chain, *cls._conditions(rule), counter, action]))
+
     @staticmethod
-    def _words(rule: Rule) -> str:
-        chain, address, port = (
-            ("leaving", "daddr", "sport") if rule.leaving else ("arriving", "saddr", "dport")
-        )
-        words = [chain]
+    def _conditions(rule: Rule) -> list[str]:
+        address, port = ("daddr", "sport") if rule.leaving else ("saddr", "dport")
+        words = []
         if rule.peer is not None:
-            words.append(f"{'ip6' if rule.ipv6 else 'ip'} {address} {rule.peer}")
+            words.append(f"{rule.family} {address} {rule.peer}")
+        if rule.is_remembered:
+            words.append(f"{rule.family} saddr @remembered_{rule.family}")
+        if rule.is_for_any_udp_port:
+            words.append(f"udp {port} != 0")
         if rule.port is not None:
             words.append(f"{rule.protocol} {port} {rule.port}")
         if rule.peer_port is not None:
@@ -173,9 +201,7 @@ class Nftables(Firewall):
             words.append(f"tcp doff {rule.header_words} {length}")
         if rule.loss < 1:
             words.append(f"numgen random mod {MILLION} < {round(rule.loss * MILLION)}")
-        if rule.counted_as:
-            words.append(f"counter name {rule.counted_as}")
-        return " ".join(words if rule.action == "count" else [*words, rule.action])
+        return words
 
     def counts(self) -> Counter[str]:
         if not self._there:
@@ -187,13 +213,16 @@ class Iptables(Firewall):
     """Our own iptables chains, jumped to before all other rules, in the table that is consulted first.
 
     Only these can fill a packet `queue`: some kernels have the target NFQUEUE, but not nftables' statement.
-    Such chains are in the next table, so that they get what the first has not dropped.
+    Chains without `hits_forwarded` are in the next table, so that they get what the first has not dropped.
     """
 
-    def __init__(self, name: str, journal: UndoJournal, queue: int | None = None) -> None:
+    def __init__(
+        self, name: str, journal: UndoJournal, *, hits_forwarded: bool = True, queue: int | None = None
+    ) -> None:
         super().__init__(name, journal)
         self._queue = queue
-        self._table = "raw" if queue is None else "mangle"
+        self._table = "raw" if hits_forwarded else "mangle"
+        self._arriving_hook = "PREROUTING" if hits_forwarded else "INPUT"
         self._before: Counter[str] = Counter()
         """The totals of rules that have been replaced."""
         self._installed: dict[str, dict[bool, list[Rule]]] = {}
@@ -240,8 +269,7 @@ class Iptables(Firewall):
 
     def _chain(self, leaving: bool) -> tuple[str, str]:  # noqa: FBT001  a key
         """Return the hook and the name of our chain for one direction."""
-        arriving = "PREROUTING" if self._queue is None else "INPUT"
-        return ("OUTPUT", f"{self._name}-out") if leaving else (arriving, self._name)
+        return ("OUTPUT", f"{self._name}-out") if leaving else (self._arriving_hook, self._name)
 
     def _script(self, chains: Mapping[bool, list[Rule]], new: Iterable[bool]) -> str:
         lines = [f"*{self._table}", *(f":{chain} - [0:0]" for _, chain in map(self._chain, chains))]
@@ -258,6 +286,10 @@ class Iptables(Firewall):
             words.append(f"-p {rule.protocol} {port} {rule.port}")
         if rule.peer_port is not None:
             words.append(f"-p {rule.protocol} {'--dport' if rule.leaving else '--sport'} {rule.peer_port}")
+        if rule.is_for_any_udp_port:
+            words.append(f"-p udp {port} 1:65535")
+        if rule.is_remembered:
+            words.append(f"-m recent --name {self._name} --rsource --rcheck --seconds {REMEMBERED_SECONDS}")
         if rule.is_syn_ack:
             words.append(f"{'-p tcp ' * (rule.port is None)}--tcp-flags SYN,ACK SYN,ACK")
         if rule.protocol == "icmpv6":
@@ -270,7 +302,14 @@ class Iptables(Firewall):
             words.append(f"-m statistic --mode random --probability {rule.loss:.6f}")
         # With bypass, a rule that outlives the queue's process lets everything through.
         queue = f"-j NFQUEUE --queue-num {self._queue} --queue-bypass"
-        targets = {"drop": "-j DROP", "accept": "-j RETURN", "count": "", "queue": queue}
+        remember = f"-m recent --name {self._name} --rdest --set"
+        targets = {
+            "drop": "-j DROP",
+            "accept": "-j RETURN",
+            "count": "",
+            "queue": queue,
+            "remember": remember,
+        }
         return " ".join([*words, targets[rule.action]])
 
     def counts(self) -> Counter[str]:
@@ -344,7 +383,8 @@ def find_firewall(
         OSError: none works. The message begins with `lead`, and has each tool's error.
     """
     problems = []
-    for firewall in (Nftables(name, journal, hits_forwarded=hits_forwarded), Iptables(name, journal)):
+    for kind in (Nftables, Iptables):
+        firewall = kind(name, journal, hits_forwarded=hits_forwarded)
         try:
             firewall.check()
         except OSError as error:

@@ -67,7 +67,7 @@ class PacketQueue:
         self._copied_bytes = copied_bytes
         self._receive = receive
         self._number = random.SystemRandom().randrange(1024, 1 << 16)
-        self.firewall = Iptables(name, journal, queue=self._number)
+        self.firewall = Iptables(name, journal, hits_forwarded=False, queue=self._number)
         self._socket = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER)
         self._bind()
         self.firewall.replace([SAMPLE[0]._replace(loss=1.0, action="queue")])  # to see whether it works

@@ -49,6 +49,8 @@ class Ports:
         self._has_escaped = False
         self.ours = set(self._declared)
         self.others = set(self._before)
+        self.connected = _connected_udp_ports(all_sockets())
+        """The ports of UDP that take datagrams from one peer alone, whoever holds them."""
         self.listeners: list[Callable[[], None]] = []
         """Each is called after every look."""
 
@@ -62,8 +64,10 @@ class Ports:
         loop.after(pause, look_again)
 
     def look(self) -> None:
-        """Bring `ours` and `others` up to date."""
-        serving = [each for each in all_sockets() if each.serves_others]
+        """Bring `ours`, `others` and `connected` up to date."""
+        sockets = all_sockets()
+        self.connected = _connected_udp_ports(sockets)
+        serving = [each for each in sockets if each.serves_others]
         self._is_ours = {each.inode: self._is_ours[each.inode] for each in serving if self._is_known(each)}
         self._find_owners([each for each in serving if not self._is_known(each)])
         ours = _ports_of(each for each in serving if self._is_ours.get(each.inode))
@@ -94,6 +98,11 @@ class Ports:
             ]
         # A socket of ours that was closed meanwhile is held by nobody.
         self._is_ours |= {each.inode: False for each in set(sockets).intersection(all_sockets())}
+
+
+def _connected_udp_ports(sockets: Iterable[Socket]) -> set[int]:
+    connected = (each for each in sockets if each.protocol == "udp" and each.peer_port)
+    return {each.port for each in connected if not each.address.is_loopback}
 
 
 def _ports_of(sockets: Iterable[Socket]) -> set[Port]:

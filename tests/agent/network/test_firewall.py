@@ -160,7 +160,7 @@ def test_a_table_that_iptables_made_for_us_goes_unless_it_has_got_other_rules(
     network, tmp_path, is_used_meanwhile
 ):
     with network.inside("a" if is_used_meanwhile else "c"):
-        firewall = Iptables("splitbrain-test", UndoJournal(tmp_path), queue=1)
+        firewall = Iptables("splitbrain-test", UndoJournal(tmp_path), hits_forwarded=False, queue=1)
         firewall.replace([Rule(network.addresses["b"], PORT, 1.0)])
         if is_used_meanwhile:
             subprocess.run(["iptables", "-t", "mangle", "-A", "OUTPUT", "-j", "ACCEPT"], check=True)

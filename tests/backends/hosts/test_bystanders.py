@@ -28,6 +28,14 @@ while True:
     for listener in select.select(listeners, [], [])[0]:
         listener.accept()[0].close()
 """
+ECHO = """
+import socket, sys
+echo = socket.socket(type=socket.SOCK_DGRAM)
+echo.bind(("", int(sys.argv[-1])))
+while True:
+    echo.sendto(*echo.recvfrom(99))
+"""
+ECHO_BESIDE = f"import threading; threading.Thread(target=exec, args=[{ECHO!r}, {{}}]).start()"
 SERVICE = f"{Path(__file__).parents[3]}/docs/examples/http_store/store.py:Store"
 TEST = """
 from splitbrain.servers import Servers
@@ -56,8 +64,8 @@ def hosts(tmp_path_factory, require):
 
 
 @contextmanager
-def idle_servers(hosts, folder, names=("h1", "h2"), faults=("partition",)):
-    (folder / "idle.py").write_text(TEST.format(server=SERVER))
+def idle_servers(hosts, folder, names=("h1", "h2"), faults=("partition",), server=SERVER):
+    (folder / "idle.py").write_text(TEST.format(server=server))
     named = tuple(NamedHost(name, config=str(hosts.config)) for name in names)
     prepared = prepare(RunOptions(f"{folder}/idle.py:Idle", faults=faults, hosts=named))
     with cluster_for(prepared.resolved, prepared.spec, folder / "nodes") as cluster:
@@ -136,6 +144,56 @@ def test_an_undeclared_port_is_never_open_to_strangers(hosts, tmp_path, wait_unt
         stranger.join()
     assert errno.ECONNREFUSED in answers
     assert 0 not in answers
+
+
+def echo_of(hosts, source, target, port):
+    with hosts.network.inside(source), socket.socket(type=socket.SOCK_DGRAM) as caller, suppress(OSError):
+        caller.settimeout(0.02)
+        caller.sendto(b"hello", (hosts.network.addresses[target], port))
+        return caller.recv(9)
+    return None
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+@pytest.mark.parametrize("firewall", ["nft", "iptables"])
+def test_a_udp_port_is_never_open_to_strangers_and_other_programs_keep_theirs(
+    hosts, tmp_path, wait_until, require, firewall
+):
+    require(firewall)
+    if firewall == "iptables":
+        hosts.shell("h1", "mount --bind /bin/false /usr/sbin/nft")
+    for host in ("h1", "h3"):
+        hosts.serve(host, [sys.executable, "-c", ECHO, "7000"])
+        wait_until(lambda host=host: echo_of(hosts, "h2", host, 7000))
+    echoes = {7000: [], 7002: []}
+    is_over = threading.Event()
+
+    def keep_calling():
+        while not is_over.wait(0.002):
+            for port, answers in echoes.items():
+                answers.append(echo_of(hosts, "h3", "h1", port))
+
+    def comes(*way):
+        cluster.turn(0.01)
+        return echo_of(hosts, *way)
+
+    stranger = threading.Thread(target=keep_calling)
+    stranger.start()
+    try:
+        with idle_servers(hosts, tmp_path, server=f"{ECHO_BESIDE}{SERVER}") as (cluster, _):
+            wait_until(lambda: comes("h2", "h1", 7002))
+            wait_until(lambda: comes("h3", "h1", 7000))
+            is_over.set()
+            stranger.join()
+            # Each try has a new port, of which the door can't know.
+            wait_until(lambda: all(comes("h1", "h3", 7000) for _ in range(5)))
+            assert not comes("h3", "h1", 7002)
+    finally:
+        is_over.set()
+        stranger.join()
+    assert any(echoes[7000])
+    assert not any(echoes[7002])
 
 
 @pytest.mark.cluster
