@@ -3,6 +3,7 @@
     waits.py      when a run skips; restarts.py says when a node's start needs true time, and
                   skipping_waits.py supplies the runner's waits with that
     skipper.py    moves the clocks; threads.py, sleeps.py and descriptors.py see whether every thread sleeps
+                  second_clocks.py finds a process that could still read the true time
     remarks.py    what a verdict says about it
 
 The clocks themselves are in `agent/clock/`, which runs beside the nodes.
@@ -25,10 +26,11 @@ or more is skipped through too, and `explore` makes every fourth case such an ou
   sleeps has the same effect.
 - The kernel's TCP timers, such as keep-alives, run in real time. Nagle's algorithm is switched off, and after
   a fault nothing is skipped until TCP has sent again what was lost.
-- With glibc on x86-64, the kernel's vDSO gives the shifted time too (`agent/clock/one_clock.c`). A program
-  that reads the processor's cycle counter, or makes the system call for the time by itself, gets the true
-  one. That is noticed only if it never reads the shifted one. Nor is a timer noticed that it sets with a
-  system call of its own making, unless that is an alarm for which it then waits in `pause` or the like.
+- On x86-64, the kernel's vDSO gives the shifted time too (`agent/clock/one_clock.c`). Elsewhere, no time is
+  skipped for a process that could reach the vDSO past the clock library.
+- A program that reads the processor's cycle counter, or makes the system call for the time by itself, gets
+  the true time. That is noticed only if it never reads the shifted one. Nor is a timer noticed that it sets
+  with a system call of its own making, unless that is an alarm for which it then waits, as in `pause`.
 - Time is not skipped while a test command runs, or in the final reads of `set` and `queue`.
 - A node restarts in true time. Skipping resumes before the node is up only if the node has used two thirds of
   its `startup`, or has failed three times in a row, as a server does that waits for the lock of its killed

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from ..agent import process_tree
 from ..agent.clock.library import LIBRARY
+from .second_clocks import way_to_the_true_time
 from .sleeps import why_unsafe
 
 if TYPE_CHECKING:
@@ -185,9 +186,11 @@ def _why_out_of_reach(process: Path, threads: list[Path]) -> str:
         return "is statically linked, or was started without LD_PRELOAD"
     spans = (line.split()[0].split("-") for line in before.splitlines() if C_LIBRARY.search(line))
     c_library = [range(int(start, 16), int(end, 16)) for start, end in spans]
-    if all(any(address in span for span in c_library) for address in addresses):
-        return ""
-    return "waits without the C library, as Go programs do"
+    if not all(any(address in span for span in c_library) for address in addresses):
+        return "waits without the C library, as Go programs do"
+    if file := way_to_the_true_time(process):
+        return f"could read the true time through {file}, and would then have two clocks"
+    return ""
 
 
 def _has_armed_timer(process: Path) -> bool:

@@ -1,11 +1,11 @@
-/* Leaves a process no way to ask the kernel for the true time, while idle time may be skipped (glibc on x86-64).
+/* Leaves a process no way to ask the kernel for the true time, while idle time may be skipped (x86-64).
 
    A program can pass this library by: it looks a function up in the C library's own handle, as Python's ctypes and
    Java's JNA do, or it finds the kernel's vDSO by itself, as Rust's rustix does. It would then have two clocks that are
    hours apart, and could fail for that alone. All those ways end in the kernel's vDSO. So each function there gets a
    jump to ours, in this process's own copy of the page, and this library asks for the true time by a system call. */
 
-#if defined(__x86_64__) && defined(__GLIBC__)
+#ifdef __x86_64__
 
 /* The kernel aligns its functions, so each has at least this much room. */
 #define FUNCTION_ALIGNMENT 16
@@ -29,7 +29,8 @@ static int redirect(int memory, void *vdso, const char *name, void *ours) {
 }
 
 static void take_over_vdso(void) {
-    void *vdso = may_skip() ? dlopen("linux-vdso.so.1", RTLD_LAZY | RTLD_NOLOAD) : NULL;
+    const char *name = dlvsym ? "linux-vdso.so.1" : "linux-gate.so.1"; /* as glibc and musl call it */
+    void *vdso = may_skip() ? dlopen(name, RTLD_LAZY | RTLD_NOLOAD) : NULL;
     int memory = vdso ? open("/proc/self/mem", O_WRONLY | O_CLOEXEC) : -1;
     if (memory < 0)
         return;

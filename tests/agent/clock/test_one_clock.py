@@ -5,10 +5,12 @@ import platform
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 import pytest
 
 from splitbrain.agent.clock.process_clocks import Clocks, SkippedClock
+from splitbrain.idle.second_clocks import way_to_the_true_time
 
 pytestmark = [
     pytest.mark.costly,
@@ -34,15 +36,21 @@ READINGS = {
 
 
 @pytest.fixture(scope="module")
-def a_day_later(tmp_path_factory):
-    """A function that runs Python code in a node that has skipped a day, and returns what it prints."""
+def environment(tmp_path_factory):
+    """The variables of a node that has skipped a day."""
     try:
         clocks = Clocks(tmp_path_factory.mktemp("clocks"), sys.executable, may_skip=True)
     except OSError as error:
         pytest.skip(str(error))
     clock = clocks.clock("n1")
-    environment = {**os.environ, **clocks.environment(clock), **clock.watch()}
+    variables = {**os.environ, **clocks.environment(clock), **clock.watch()}
     SkippedClock(clock.path).skip_to(DAY * 10**9, stamped_from=time.time_ns())
+    return variables
+
+
+@pytest.fixture
+def a_day_later(environment):
+    """A function that runs Python code in that node, and returns what it prints."""
 
     def printed_by(code):
         return subprocess.check_output([sys.executable, "-I", "-S", "-c", PREPARE + code], env=environment)
@@ -58,3 +66,44 @@ def test_each_way_to_read_the_time_shows_the_skip_once(a_day_later, reading):
 def test_an_unknown_clock_is_still_an_error(a_day_later):
     code = "c = ctypes.CDLL('libc.so.6', use_errno=True); print(c.clock_gettime(99, now), ctypes.get_errno())"
     assert a_day_later(code).split() == [b"-1", b"22"]
+
+
+PAST_THE_LIBRARY = """
+#include <dlfcn.h>
+#include <stdio.h>
+#include <time.h>
+int main(void) {
+    struct timespec now;
+    ((int (*)(clockid_t, struct timespec *))dlsym(dlopen("libc.so", RTLD_LAZY), "clock_gettime"))(0, &now);
+    printf("%ld", now.tv_sec);
+}
+"""
+
+
+@pytest.mark.needs("musl-gcc")
+def test_a_program_with_musl_has_one_clock_too(environment, tmp_path):
+    subprocess.run(
+        ["musl-gcc", "-xc", "-", "-o", tmp_path / "now"], input=PAST_THE_LIBRARY.encode(), check=True
+    )
+    now = subprocess.check_output([tmp_path / "now"], env=environment)
+    assert int(now) == pytest.approx(time.time() + DAY, abs=600)
+
+
+def way_of(command, variables):
+    with subprocess.Popen(command, env=variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        process.stdout.read(1)
+        return way_to_the_true_time(Path(f"/proc/{process.pid}"))
+
+
+def test_where_the_vdso_is_not_taken_over_a_process_with_foreign_functions_is_named(environment):
+    command = [sys.executable, "-I", "-S", "-u", "-c", "import ctypes, sys; print(); sys.stdin.read()"]
+    assert way_of(command, environment) == ""
+    assert way_of(command, os.environ).startswith(("_ctypes", "libffi"))
+
+
+@pytest.mark.needs("gcc")
+@pytest.mark.parametrize(("text", "way"), [("__kernel_clock_gettime", "program"), ("clock_gettime", "")])
+def test_so_is_a_program_that_finds_the_vdso_by_itself(tmp_path, text, way):
+    source = f'#include <stdio.h>\nint main(void) {{ puts("{text}"); fflush(stdout); getchar(); }}'
+    subprocess.run(["gcc", "-xc", "-", "-o", tmp_path / "program"], input=source.encode(), check=True)
+    assert way_of([tmp_path / "program"], os.environ) == way
