@@ -163,7 +163,7 @@ def check_liveness(
 def _explain_pass(served: int, unproved: Sequence[_Stall], lost: int, bound: int) -> str:
     """Return the sentence that explains why the liveness check passed.
 
-    `unproved` are the outages that would be violations only if requests that were lost with their node
+    `unproved` are the outages that would be violations only if requests that a fault may have lost
     counted as waiting. `lost` is the number of such requests.
     """
     operations_were = "1 operation was" if served == 1 else f"{served} operations were"
@@ -172,8 +172,8 @@ def _explain_pass(served: int, unproved: Sequence[_Stall], lost: int, bound: int
         return f"{reason}, and no outage reached the limit of {_seconds(bound)}."
     longest = max(stall.end - stall.start for stall in unproved)
     return (
-        f"{reason}. An outage of {_seconds(longest)} proves no stall, since requests that were lost with "
-        f"their node don't count as waiting ({lost:,} in this run)."
+        f"{reason}. An outage of {_seconds(longest)} proves no stall, since requests that a fault may "
+        f"have lost don't count as waiting ({lost:,} in this run)."
     )
 
 

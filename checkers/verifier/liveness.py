@@ -137,7 +137,7 @@ def verify_progress(certificate: Mapping[str, Any], history: History, budget: Bu
 
 
 def _lost(certificate: Mapping[str, Any], history: History) -> set[int]:
-    """Return the positions of the operations that the certificate assumes were lost with their node.
+    """Return the positions of the operations that the certificate assumes a fault has lost.
 
     Raises `RejectedError` unless all of them timed out, since one that got any answer was not lost.
     """

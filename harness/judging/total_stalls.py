@@ -13,7 +13,7 @@ finds a stall, it is asked again with two more things left out:
 
 - Faults under which the system doesn't claim to serve (`claimed_reach`). So a simulated system must serve
   only where it would have to on real processes.
-- Requests that were lost with their node.
+- Requests that a fault may have lost.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from .rules.default_claims import stalls_with_default_named
 from .rules.excuses import unasked_leader
 from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.objections import Doubt, unless
-from .rules.service import may_have_come_back
+from .rules.service import is_awaited_in_silence, may_have_come_back
 from .rules.timeline import claimed_reach
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
     result = check_liveness(spans, run.history, facts.liveness_timeout, waits)
     if result.valid is False:  # few runs have a stall, so only these pay for a closer look
         spans = _healthy_spans(facts, _combine(run.lenient_reach, claimed_reach(facts)))
-        lost_requests = _lost_with_their_node(facts, run)
+        lost_requests = _lost(facts, run)
         result = check_liveness(spans, run.history, facts.liveness_timeout, waits, lost=lost_requests)
         # `waits` are of the run's last second, which says nothing about a stall that has ended.
         if result.violations and facts.attempts.all.first_served(result.violations[0].evidence["to"]):
@@ -100,17 +100,37 @@ def _combine(*timelines: Sequence[Reach]) -> list[Reach]:
     return combined
 
 
+def _lost(facts: Facts, run: RecordedRun) -> set[int]:
+    """Return the indexes of the operations whose timeout says nothing about whether the system serves."""
+    positions = _lost_with_their_node(facts, run) | _lost_on_their_way(facts, run)
+    return {index for index, position in enumerate(run.history.invoke) if position in positions}
+
+
+def _lost_on_their_way(facts: Facts, run: RecordedRun) -> set[int]:
+    """Return the positions of the requests that were sent once, near a fault, and then awaited for long.
+
+    Another node may have crashed with such a request, or a node that was still recovering may have dropped
+    it. Its client then waits through the whole `recovery`, however soon the system is back.
+    """
+    changes = [reach.time for reach in run.reach[1:]]
+    return {
+        attempt.position
+        for attempt in facts.attempts.all
+        if is_awaited_in_silence(facts, attempt)
+        if bisect_right(changes, attempt.invoked - facts.recovery) < bisect_right(changes, attempt.ended)
+    }
+
+
 def _lost_with_their_node(facts: Facts, run: RecordedRun) -> set[int]:
-    """Return the indexes of the operations that timed out because their node went down while they were open.
+    """Return the positions of the operations that timed out because their node went down meanwhile.
 
     A client is not allowed to resend such a request to another node, so its failure says nothing about
     whether the other nodes serve.
     """
-    positions = {
+    return {
         attempt.position
         for before, after in pairwise(run.reach)
         for node in ({*after.silent} - {*before.silent}) & facts.attempts.by_node.keys()
         for attempt in facts.attempts.by_node[node].invoked_during(0, after.time)
         if attempt.status == "info" and after.time <= attempt.ended <= facts.now
     }
-    return {index for index, position in enumerate(run.history.invoke) if position in positions}

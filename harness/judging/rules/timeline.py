@@ -170,7 +170,9 @@ class _Claims:
         nodes = frozenset.intersection(*serving_sets)
         # A fault such as maintenance names no silent node and no impaired link.
         touched = {node for fault in active if not (fault.silent or fault.impaired) for node in fault.nodes}
-        return nodes | _nodes_that_keep_their_role(facts, touched, nodes, start + facts.recovery, end)
+        recovered = start + facts.recovery
+        in_place = _nodes_that_serve_in_place(facts, frozenset.union(*serving_sets), nodes, recovered, end)
+        return nodes | in_place | _nodes_that_keep_their_role(facts, touched, nodes, recovered, end)
 
     def _reach(self, active: Sequence[FaultRecord], time: int) -> Reach:
         return _silence_dead_nodes(disturbed_by(active, time), self._facts.dead)
@@ -197,6 +199,23 @@ def _nodes_that_keep_their_role(
         if tracks[node].last_served(end)
         if not any(tracks[peer].succeeded_during(start, end) for peer in tracks.keys() & others)
     }
+
+
+def _nodes_that_serve_in_place(
+    facts: Facts, possible: Collection[str], certain: Collection[str], start: int, end: int
+) -> set[str]:
+    """Return the `possible` nodes that served a kind of operation which the `certain` ones refused.
+
+    If a partition leaves two majorities, only the node between them is surely in the one that works. It
+    may be a standby, and only the leader beside it shows that.
+    """
+    found = set()
+    for tracks in facts.tracks.values():
+        asked = {node for node in tracks.keys() & certain if tracks[node].within(start, end)}
+        serving = {node for node in tracks.keys() & possible if tracks[node].succeeded_during(start, end)}
+        if asked and asked.isdisjoint(serving):
+            found |= serving
+    return found
 
 
 def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:

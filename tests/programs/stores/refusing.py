@@ -75,6 +75,17 @@ class Standbys(Gateways):
     roles = gateways(Active)
 
 
+class FragileActive(Active):
+    def takes(self, key):
+        return super().takes(key) and not self.was_restarted
+
+
+class FragileStandbys(Standbys):
+    """Broken: once it has been restarted, the first gateway stands by too."""
+
+    roles = gateways(FragileActive)
+
+
 class Dropping(Gateway):
     def serve_any(self, request, operation):
         if not (self.was_restarted and operation["key"] == "k0"):
@@ -151,3 +162,15 @@ class OneFlakyNode(Gateways):
 
     name = "one-flaky-node"
     roles = gateways(Flaky)
+
+
+class Moody(Picky):
+    def takes(self, key):
+        return self.name != "gateway3" or self.random.random() < 0.6
+
+
+class OneMoodyNode(Gateways):
+    """Broken: one gateway refuses as evenly as a limiter does, but slowing down is no help."""
+
+    name = "one-moody-node"
+    roles = gateways(Moody)
