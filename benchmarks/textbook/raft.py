@@ -1,7 +1,6 @@
 """Raft with snapshots. Followers forward writes to the leader, and serve reads by its read index.
 
-The bugs are `stale-read`, `forgotten-vote`, `unsynced-log`, `snapshot-gap`, `double-retry`, `early-read` and
-`old-term-commit`.
+The bugs are `stale-read`, `forgotten-vote`, `unsynced-log`, `snapshot-gap`, `double-retry` and `early-read`.
 """
 
 import asyncio
@@ -95,8 +94,7 @@ class Raft(Node):
             self.leader = self.me
             print(f"{time.time():.3f} leads in term {term}", flush=True)
             self.inherited = self.last
-            if self.bug != "old-term-commit":
-                self.store(self.last, [{"term": term, "operation": None}])
+            self.store(self.last, [{"term": term, "operation": None}])
             for follower in self.peers:
                 self.spawn(self.replicate(follower, term))
 
@@ -141,7 +139,7 @@ class Raft(Node):
             await self.wait(has_news, HEARTBEAT)
 
     def may_commit(self, index: int) -> bool:
-        return self.entry(index)["term"] == self.term or self.bug == "old-term-commit"
+        return bool(self.entry(index)["term"] == self.term)
 
     def append_request(self, after: int) -> Message:
         request = {"kind": "append", "term": self.term, "from": self.me, "commit": self.commit}

@@ -126,13 +126,6 @@ class RaftEarlyRead(LeaderStore):
     defect = "early-read"
 
 
-class RaftOldTermCommit(LeaderStore):
-    """Raft. With the bug, a leader commits an entry of an earlier term by counting its copies."""
-
-    design = "raft"
-    defect = "old-term-commit"
-
-
 class RaftUnseenVote(CasStore):
     """`RaftForgottenVote`, whose adapter doesn't say which node leads."""
 

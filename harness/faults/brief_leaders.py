@@ -8,11 +8,11 @@ that is cut off with writes that its followers lack, and with commits that they 
 take turns:
 
     an early read   The next leader is asked for the last writes before it can have committed anything.
-    an old entry    The next leader is cut off at once. The first one is elected again, and only gets reads,
-                    so that it has no entry of its new term. Then the second comes back, and may overwrite
-                    what the first has shown. That is figure 8 of the Raft paper.
+    a short reign   The next leader commits fewer writes than the first has taken in vain, and is cut off in
+                    its turn. The first comes back with the longer log, and those writes are read. With the
+                    companion `kill` or `power-cut`, it has been restarted with that log.
 
-Chance does neither, since a new leader commits its first entry within a millisecond.
+Chance does neither, since a new leader commits its first entry within a millisecond, and hundreds soon after.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from itertools import cycle
 from typing import TYPE_CHECKING
 
 from .kinds.network import Slow
+from .kinds.process import Kill, PowerCut
 from .script import FaultScript
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ class BriefLeaders(FaultScript):
         if slow is None or not self._around.cluster.leaders:
             return
         yield from self._begun(self._strike(slow, nodes))
-        for play in cycle((self._early_read, self._old_entry)):
+        for play in cycle((self._early_read, self._short_reign)):
             yield from self._until_that(self._around.leaders, ELECTION)
             if not self._has_time_for(SHORTEST_ROUND):
                 return
@@ -63,31 +64,29 @@ class BriefLeaders(FaultScript):
             yield from self._reads_at(second)
         yield from self._undone(cut)
 
-    def _old_entry(self, first: str) -> Steps:
+    def _short_reign(self, first: str) -> Steps:
         cut = yield from self._cut_off(first, groups=[[first]])
         if second := (yield from self._successor_of(first)):
-            cut = yield from self._move(cut, second)
+            crash = self._companion(Kill | PowerCut)
+            down = yield from self._begun(*([self._strike(crash, (first,))] if crash else []))
+            self._orders = {**self._orders, first: "rest", second: "write"}
+            yield self._wait_for(SERVICE, [second], 1)
+            self._orders = {**self._orders, second: "rest"}
+            yield from self._undone(down)
+            moved = yield from self._cut_off(second, groups=[[second]])
+            yield from self._undone(cut)
+            cut = moved
             if third := (yield from self._successor_of(second)):
                 yield from self._reads_at(third)
-                cut = yield from self._move(cut, third)
-                if fourth := (yield from self._successor_of(third)):
-                    yield from self._reads_at(fourth)
         yield from self._undone(cut)
 
     def _cut_off(self, leader: str, **sides: list[list[str]]) -> Generator[Wait, None, list[Occurrence]]:
-        """Cut a leader off. Its own clients go on writing, and all others rest."""
+        """Cut a leader off. Its own clients go on as before, and all others rest."""
         cut = self._strike(self._entry, None, **sides)
         cut.divides_clients = False  # or its writers might be held back
         resting: dict[str, Order] = {node: "rest" for node in self._around.cluster.nodes if node != leader}
-        # A later leader's clients take their workload, so that the first leader's keys are still read.
-        self._orders = resting | {leader: "write"} if self._orders.get(leader) == "write" else resting
+        self._orders = {**self._orders, **resting}
         return self._begun(cut)
-
-    def _move(self, cut: list[Occurrence], leader: str) -> Generator[Wait, None, list[Occurrence]]:
-        """Cut a leader off in place of the former one."""
-        moved = yield from self._cut_off(leader, groups=[[leader]])
-        yield from self._undone(cut)
-        return moved
 
     def _reads_at(self, leader: str) -> Steps:
         self._orders = {**self._orders, leader: "read"}

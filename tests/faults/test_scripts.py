@@ -47,13 +47,12 @@ def test_a_contest_without_a_delay_does_nothing():
 
 
 def test_brief_leaders_are_cut_off_in_turn_and_the_first_comes_back():
-    outcome, kinds = raft(script("brief"))
-    slow, one_way, *cuts = outcome.strikes
+    outcome, kinds = raft(script("brief", "kill"))
+    slow, one_way, first, restart, second, *_ = outcome.strikes
     assert (kinds, slow.target) == ((), ("n1", "n2", "n3"))
     assert len({source for source, _ in one_way.parameters["links"]}) == 1
-    first, second, third = (cut.parameters["groups"] for cut in cuts[:3])
-    assert first != second != third
-    assert cuts[1].instant < cuts[0].planned_end  # or the first could come back in between
+    assert first.parameters["groups"] == [list(restart.target)] != second.parameters["groups"]
+    assert restart.planned_end < second.instant < first.planned_end  # or it could come back in between
 
 
 def test_a_script_shrinks_as_a_whole():

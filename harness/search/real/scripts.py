@@ -53,14 +53,14 @@ def chase(space: RealSpace, random: Random) -> Episode | None:
 
 def has_contests(space: RealSpace) -> bool:
     """Return whether a search can hold contested elections."""
-    return _can_delay_elections(space) and _crash_of(space) is not None
+    return _can_delay_elections(space) and bool(_crash_of(space))
 
 
 def contest(space: RealSpace, random: Random) -> Episode | None:
     """Return elections whose voter is restarted (`faults/contest.py`), or None if there can be none."""
-    if not has_contests(space) or (crash := _crash_of(space)) is None:
+    if not has_contests(space):
         return None
-    companions = {crash: {"keep": 0} if crash == PowerCut.name else {}}
+    companions = _crash_of(space)
     if Pause.name in space.faults:
         companions[Pause.name] = {}
     waits = CONTEST_WAITS if space.system.leaders else UNSEEN_CONTEST_WAITS
@@ -71,7 +71,7 @@ def brief_leaders(space: RealSpace, random: Random) -> Episode | None:
     """Return leaders that are cut off early (`faults/brief_leaders.py`), or None if there can be none."""
     if not (_can_delay_elections(space) and space.system.leaders):
         return None
-    return Episode(_script(space, random, "brief", BRIEF_LEADERS_WAITS, {}), BRIEF_LEADERS)
+    return Episode(_script(space, random, "brief", BRIEF_LEADERS_WAITS, _crash_of(space)), BRIEF_LEADERS)
 
 
 def _script(
@@ -98,12 +98,12 @@ def _can_delay_elections(space: RealSpace) -> bool:
     return has_faults and has_voter and space.system.recovery <= MAX_WAIT_SECONDS
 
 
-def _crash_of(space: RealSpace) -> str | None:
-    """Return the fault that restarts a voter. A power cut also shows a vote that was not synced."""
-    tolerated = space.system.tolerated()
-    return next(
-        (name for name in (PowerCut.name, Kill.name) if name in space.faults and name in tolerated), None
-    )
+def _crash_of(space: RealSpace) -> dict[str, dict[str, Any]]:
+    """Return the companion that restarts a node, if any. A power cut also shows what was not synced."""
+    usable = space.faults.keys() & space.system.tolerated()
+    if PowerCut.name in usable:
+        return {PowerCut.name: {"keep": 0}}
+    return {Kill.name: {}} if Kill.name in usable else {}
 
 
 def _can_hold(space: RealSpace) -> bool:
