@@ -67,9 +67,14 @@ def contest(space: RealSpace, random: Random) -> Episode | None:
     return Episode(_script(space, random, "contest", waits, companions), CONTEST)
 
 
+def has_brief_leaders(space: RealSpace) -> bool:
+    """Return whether a search can cut leaders off as soon as they have won."""
+    return _can_delay_elections(space) and bool(space.system.leaders)
+
+
 def brief_leaders(space: RealSpace, random: Random) -> Episode | None:
     """Return leaders that are cut off early (`faults/brief_leaders.py`), or None if there can be none."""
-    if not (_can_delay_elections(space) and space.system.leaders):
+    if not has_brief_leaders(space):
         return None
     return Episode(_script(space, random, "brief", BRIEF_LEADERS_WAITS, _crash_of(space)), BRIEF_LEADERS)
 

@@ -18,6 +18,7 @@ from ..generate.distributions import draws
 from .cases import DENSE, Episode, RealCase
 from .first_case import seconds_with_recoveries, with_failovers
 from .quick_faults import quick_faults
+from .scripts import has_brief_leaders
 
 if TYPE_CHECKING:
     from ..generate.distributions import Draws
@@ -27,6 +28,8 @@ TURNS = ("lossy", "slow", "lossy", "slow-disk")
 """The order in which cases take the faults that stay on all nodes. Loss finds the most, so it comes twice."""
 SECONDS, RECOVERIES = 14.0, 3.0
 """A fault on all nodes lasts for `SECONDS`, or for `RECOVERIES` recovery times if that is longer."""
+BEFORE_FAILOVERS_SECONDS = 15.0
+"""In the first such case it lasts no longer than this, if brief leaders follow. They must fit a minute."""
 
 
 def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
@@ -41,6 +44,8 @@ def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCas
     name = kinds[turn % len(kinds)]
     tasks = generator.some_tasks()
     lasts = round(min(seconds, max(SECONDS, RECOVERIES * space.system.recovery)), 3)
+    if turn == 0 and has_brief_leaders(space):
+        lasts = min(lasts, BEFORE_FAILOVERS_SECONDS)
     weather = PlannedFault("", name, lasts, 0.0, target="all", parameters=_strength(name, random))
     # Other faults leave few operations to the weather, so it has the first half to itself.
     faults = [weather, *quick_faults(generator, case, random, lasts / 2, lasts)]
