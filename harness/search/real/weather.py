@@ -5,7 +5,7 @@ can reach a different subset of the replicas, which exposes bugs such as a read 
 system has to serve meanwhile, so the short faults don't wait for it to recover.
 
 Otherwise such a case is like any other: it varies the workload and the settings, has maintenance, and goes on
-with ordinary faults once the system has recovered. The first such case has failovers before those.
+with ordinary faults once the system has recovered. The first such case has failovers instead.
 """
 
 from __future__ import annotations
@@ -44,7 +44,8 @@ def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCas
     name = kinds[turn % len(kinds)]
     tasks = generator.some_tasks()
     lasts = round(min(seconds, max(SECONDS, RECOVERIES * space.system.recovery)), 3)
-    if turn == 0 and has_brief_leaders(space):
+    has_failovers = turn == 0 and has_brief_leaders(space)
+    if has_failovers:
         lasts = min(lasts, BEFORE_FAILOVERS_SECONDS)
     weather = PlannedFault("", name, lasts, 0.0, target="all", parameters=_strength(name, random))
     # Other faults leave few operations to the weather, so it has the first half to itself.
@@ -54,7 +55,7 @@ def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCas
     if turn == 0:
         case = with_failovers(space, case, seconds)
     has_time = seconds > max(2 * lasts, seconds_with_recoveries(case.episodes) + lasts / 2)
-    return generator.with_episodes(case, tasks, seconds) if has_time else case
+    return generator.with_episodes(case, tasks, seconds) if has_time and not has_failovers else case
 
 
 def _strength(name: str, random: Draws) -> dict[str, Any]:
