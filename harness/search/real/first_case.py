@@ -60,9 +60,13 @@ def fits_contest(space: RealSpace, seconds: float) -> bool:
 
 
 def with_failovers(space: RealSpace, case: RealCase, seconds: float) -> RealCase:
-    """Add a power cut after which the leader stays away, and leaders that are cut off early."""
-    episodes = [_leader_stays_down(space), brief_leaders(space, Random(f"brief/{case.seed}"))]
-    return _with_what_fits(case, episodes, seconds)
+    """Add a power cut after which the leader stays away, and leaders that are cut off early.
+
+    A system that names no leader gets a second contest instead, since its rounds can only guess the moment.
+    """
+    random = Random(f"brief/{case.seed}")
+    script = brief_leaders(space, random) if space.system.leaders else contest(space, random)
+    return _with_what_fits(case, [_leader_stays_down(space), script], seconds)
 
 
 def seconds_with_recoveries(episodes: Iterable[Episode]) -> float:
