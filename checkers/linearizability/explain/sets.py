@@ -1,6 +1,7 @@
 """Witnesses and explanations for sets, treating each element as a register.
 
 The register holds either the set of that element or the empty set. The verifier uses the same view.
+The calls of a witness are all about one element, since each element is checked by itself.
 """
 
 from __future__ import annotations
@@ -25,9 +26,13 @@ class Sets(DataType):
     """Sets whose operations report whether they changed anything."""
 
     by_search: ClassVar[bool] = True
+    """`minimize.py` shrinks a witness by the search, since nearly each call writes what another needs."""
     overwrites: ClassVar[bool] = False
+    """`sentences.py` blames no stale read, since an element that has left can come back."""
     state_noun: ClassVar[str] = "the state"
+    """`sentences_search.py` would say "the value", since `view` makes the calls look like a register's."""
     knows_every_state: ClassVar[bool] = True
+    """`naming.py` asks `state` for the name of a merged state too, since there are only two."""
 
     def view(self, calls: Calls, kinds: Kinds) -> Kinds:
         """Return the table of calls with the calls on one element of a set described as register accesses.

@@ -4,6 +4,18 @@ All strings that are not a prefix of a string that is read or compared form one 
 proves that no call distinguishes them). Nearly every append leads there from nearly every state. So instead
 of querying the model for each pair, the few other transitions, the edges, are derived from the observed
 strings. So the table grows with the key, and not with its square.
+
+The table is one array of integers, which `along_edge` in the compiled search reads. `memory.py` names its
+fields, and all places in it count from its start:
+
+    for each state    FIRST_EDGE, END_EDGE  where its pieces begin and end
+                      FIRST_TARGET          where the states begin to which those pieces lead
+                      NO_EDGE               where any other piece leads: `HIDDEN`, or `IMPOSSIBLE`
+    the pieces        of all states. Those of one state are sorted, since they are found by bisection
+    the targets       one for each piece, in the same order
+
+Say that null is state 1, and that a call reads "ab", which is made of the pieces "a" and "b". Then state 1
+has one edge, by "a" to state 2, which has one by "b" to state 3. All other appends lead to the hidden state.
 """
 
 from __future__ import annotations
