@@ -12,13 +12,13 @@ from collections import defaultdict
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from splitbrain.findings.fingerprint import Fingerprint, fingerprint
-from splitbrain.findings.titles import Title, best_title
 from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.space import Limits
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
+from splitbrain.store.findings.fingerprint import Fingerprint, fingerprint
+from splitbrain.store.findings.titles import Title, best_title
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -28,13 +28,13 @@ from typing import Any, NamedTuple
 from msgspec.structs import replace
 
 from splitbrain.campaign.journal import read_runs
-from splitbrain.findings.marks import Remark, read_remarks
-from splitbrain.findings.scope import groups_of
 from splitbrain.plugins import registry
-from splitbrain.replay.file import read_replay
 from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
+from splitbrain.store.findings.marks import Remark, read_remarks
+from splitbrain.store.findings.scope import groups_of
 from splitbrain.store.recognise import REPLAY
 from splitbrain.systems.system import node_classes
 

@@ -35,7 +35,7 @@ import pytest
 
 from reached_lines import OnlyTests, Reach, RecordReach
 from splitbrain.kernels.runtime import uncompiled
-from splitbrain.mutate.mutants import Mutant, mutants_in
+from splitbrain.search.mutate.mutants import Mutant, mutants_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence

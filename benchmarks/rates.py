@@ -21,22 +21,22 @@ import subprocess
 import sys
 from pathlib import Path
 from statistics import median
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from machine import machine, peak_memory_mb
 from one_core import search, side_by_side
 from splitbrain.campaign.matrix.matrix import Column, Results, searches
+from splitbrain.campaign.matrix.report import rate_of, verdict_of
 from splitbrain.campaign.matrix.searches import SEEDS_BETWEEN_TRIES, BugSearchResult, Search
 from splitbrain.campaign.matrix.summary import summarise
 from splitbrain.campaign.matrix.targets import targets
 from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
-from splitbrain.report.documents import typed
-from splitbrain.report.documents.matrix import BugRow
-from splitbrain.report.matrix import rate_of, verdict_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
+
+    from splitbrain.campaign.matrix.results import BugRow
 
 SIMULATED = [Column("sim")]
 
@@ -50,20 +50,19 @@ def carry_out(one: Search) -> BugSearchResult:
     return BugSearchResult(search=one, runs=done.runs, seconds=done.seconds, kinds=kinds)
 
 
-def table(bugs: Sequence[Mapping[str, Any]], seeds: int) -> Iterator[str]:
+def table(bugs: Sequence[BugRow], seeds: int) -> Iterator[str]:
     """Yield the share of the tries that found their bug, and a row for each bug."""
-    cells = [bug["cells"][0] for bug in bugs]
-    found, tries = (sum(cell[what] for cell in cells) for what in ("found", "tries"))
+    cells = [bug.cells[0] for bug in bugs]
+    found, tries = (sum(getattr(cell, what) for cell in cells) for what in ("found", "tries"))
     share = f"{found:,} of {tries:,} tries found their bug within {seeds:,} seeds, {found / tries:.1%}"
     yield f"{machine()}: {share}.\n"
     yield "| bug | tries that found it | seeds | runs that failed | median time on one core | violations |"
     yield "|---|---|---|---|---|---|"
     for bug, cell in zip(bugs, cells, strict=True):
-        name = f"{bug['system']} {' + '.join(bug['bugs'])}"
-        time = "-" if cell["median"] is None else f"{cell['median']:.2f} s"
-        row = typed(BugRow, bug)
-        counts = (f"{cell['found']} of {cell['tries']}", f"{cell['runs']:,}")
-        told = (name, *counts, rate_of(row.cells[0]), time, verdict_of(row, row.cells[0]))
+        name = f"{bug.system} {' + '.join(bug.bugs)}"
+        time = "-" if cell.median is None else f"{cell.median:.2f} s"
+        counts = (f"{cell.found} of {cell.tries}", f"{cell.runs:,}")
+        told = (name, *counts, rate_of(cell), time, verdict_of(bug, cell))
         yield f"| {' | '.join(told)} |"
 
 
@@ -122,7 +121,7 @@ def main() -> int:
         sys.exit(f"Interrupted; the same command goes on from {asked.results}.")
     if not found:
         parser.error("there is nothing to do: ask for a try at least, of a system that has seeded bugs.")
-    text = "\n".join(table(summarise(bugs, SIMULATED, found, cut_short=False)["bugs"], asked.seeds)) + "\n"
+    text = "\n".join(table(summarise(bugs, SIMULATED, found, cut_short=False).bugs, asked.seeds)) + "\n"
     print(text)
     print(
         f"peak memory of a process: {max(peak_memory_mb(), peak_memory_mb(resource.RUSAGE_CHILDREN)):.0f} MB"

@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import pytest
 
-from splitbrain.mutate.mutants import rewritten
+from splitbrain.search.mutate.mutants import rewritten
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Mapping, Sequence
 
-    from splitbrain.mutate.mutants import Mutant
+    from splitbrain.search.mutate.mutants import Mutant
 
 PROBE = "_note_reached"
 

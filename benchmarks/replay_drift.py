@@ -20,8 +20,8 @@ from unittest.mock import patch
 
 from machine import machine
 from splitbrain.plugins import registry
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.regression import retest
+from splitbrain.search.replay.regression import retest
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.systems import Node
 from splitbrain.systems.client import ATTEMPT_TIMEOUT
 

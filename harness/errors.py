@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import errno
+import sys
 from contextlib import contextmanager
 from signal import SIGTERM
 from time import monotonic
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from .picklable import PicklableError
 
@@ -37,6 +38,11 @@ DISK_REFUSES = (*NO_ROOM, errno.EROFS)
 """The errors of a disk that has filled up, or has turned read-only. They are no fault of splitbrain."""
 
 
+def kind_of_error(code: int) -> str:
+    """Return the `error` of a verdict that stands for a command which failed with this exit code."""
+    return {USAGE: "usage", HARNESS: "harness"}.get(code, "undecided")
+
+
 def meant(name: str, known: Collection[str]) -> str:
     """Return " (did you mean raft?)" if a name is nearly a known one."""
     from difflib import get_close_matches
@@ -45,7 +51,17 @@ def meant(name: str, known: Collection[str]) -> str:
     return f" (did you mean {near[0]}?)" if near else ""
 
 
-class UsageError(PicklableError):
+class CommandError(PicklableError):
+    """An error that ends a command with one message and an `exit_code`, and without a traceback."""
+
+    exit_code: ClassVar[int]
+
+    def details(self) -> dict[str, Any]:
+        """Return the fields that `--json` prints beside the message."""
+        return {}
+
+
+class UsageError(CommandError):
     """The caller's mistake: unknown name, unreadable input, impossible combination. Exit 64."""
 
     exit_code = USAGE
@@ -60,6 +76,10 @@ class UnavailableFaultError(UsageError):
     lacks: tuple[str, ...] = ()
     why = ""
 
+    def details(self) -> dict[str, Any]:
+        """Return what the host lacks, and why."""
+        return {"lacks": self.lacks, "why": self.why}
+
 
 def check_limit(limit: Limit, found: float, advice: str) -> None:
     """Raise `UsageError` if the amount `found` exceeds `limit`. The message ends with `advice`."""
@@ -68,7 +88,7 @@ def check_limit(limit: Limit, found: float, advice: str) -> None:
         raise UsageError(f"{words[0].upper()}{words[1:]}; {advice}.")
 
 
-class UndecidedError(PicklableError):
+class UndecidedError(CommandError):
     """Raised when a problem of the machine, such as a full disk, prevents a verdict.
 
     Trying again may help. The exit code is 2.
@@ -88,11 +108,34 @@ class HostsAwayError(UndecidedError):
         super().__init__(sentence)
         self.away = away or {}
 
+    def details(self) -> dict[str, Any]:
+        """Return the hosts that are away."""
+        return {"away": self.away}
 
-class HarnessError(PicklableError):
+
+class HarnessError(CommandError):
     """No test could be made: the cluster never became ready, or splitbrain failed. The exit code is 70."""
 
     exit_code = HARNESS
+
+
+def as_command_error(error: Exception | KeyboardInterrupt) -> CommandError:
+    """Return how a command that has raised `error` ends. The traceback of a bug of ours is printed."""
+    if isinstance(error, CommandError):
+        return error
+    if isinstance(error, KeyboardInterrupt):
+        return UndecidedError("Interrupted.")
+    if isinstance(error, MemoryError):
+        return UndecidedError("This machine ran out of memory; try a smaller input, or a larger machine.")
+    if isinstance(error, OSError):
+        return HarnessError(f"Operating system error: {error}.")
+    histories = sys.modules.get("splitbrain.histories")  # it may be what could not be imported
+    if histories is not None and isinstance(error, histories.HistoryError):
+        return UsageError(str(error))
+    import traceback
+
+    traceback.print_exception(error)
+    return HarnessError("Internal error in splitbrain; see the traceback above.")
 
 
 @contextmanager

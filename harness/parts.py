@@ -10,25 +10,26 @@ from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from .idle.remarks import judge_idle_time
-    from .idle.skipper import Skipper
-    from .idle.skipping_waits import SkippingWaits
     from .maelstrom.deployment import launches_of_programs, setup_requests
     from .maelstrom.measurements import check_replies, count_requests, judge_programs, replies
     from .maelstrom.simulated import MaelstromNode
     from .maelstrom.system import executable_of
-    from .running import rules as running_rules
-    from .running.deployment import RunningSystem
-    from .running.remarks import judge_endpoints
-    from .running.role_source import EndpointRoles
-    from .running.settings import commands_of
-    from .running.undo import notices
+    from .report.output_files import verdict_as_text
     from .servers.checks import check_attributes
     from .servers.deployment import Roles, servers_may_mount
     from .servers.endpoints import hide_passwords, secrets_forgotten
     from .servers.faults.administration import throughout
     from .servers.faults.lookup import faults_of_servers, judge_roles, roles_that_tolerate
+    from .servers.idle.remarks import judge_idle_time
+    from .servers.idle.skipper import Skipper
+    from .servers.idle.skipping_waits import SkippingWaits
     from .servers.role_sources import role_source
+    from .servers.running import rules as running_rules
+    from .servers.running.deployment import RunningSystem
+    from .servers.running.remarks import judge_endpoints
+    from .servers.running.role_source import EndpointRoles
+    from .servers.running.settings import commands_of
+    from .servers.running.undo import notices
     from .sql.witnesses import check_witness
     from .sweep.report.race import Race, call_in_words, race_of, render_race
     from .sweep.report.trial_logs import lines_of_trial
@@ -47,15 +48,15 @@ SEAMS = {
     "roles_that_tolerate": "servers.faults.lookup:roles_that_tolerate",
     "role_source": "servers.role_sources:role_source",
     # A running system (`--at`), or a witness of `splitbrain sql`.
-    "RunningSystem": "running.deployment:RunningSystem",
+    "RunningSystem": "servers.running.deployment:RunningSystem",
     "hide_passwords": "servers.endpoints:hide_passwords",
     "secrets_forgotten": "servers.endpoints:secrets_forgotten",
-    "judge_endpoints": "running.remarks:judge_endpoints",
-    "EndpointRoles": "running.role_source:EndpointRoles",
-    "commands_of": "running.settings:commands_of",
-    "notices": "running.undo:notices",
+    "judge_endpoints": "servers.running.remarks:judge_endpoints",
+    "EndpointRoles": "servers.running.role_source:EndpointRoles",
+    "commands_of": "servers.running.settings:commands_of",
+    "notices": "servers.running.undo:notices",
     "check_witness": "sql.witnesses:check_witness",
-    "running_rules": "running.rules",
+    "running_rules": "servers.running.rules",
     # A plan with trials.
     "Race": "sweep.report.race:Race",
     "call_in_words": "sweep.report.race:call_in_words",
@@ -75,9 +76,11 @@ SEAMS = {
     "count_requests": "maelstrom.measurements:count_requests",
     "judge_programs": "maelstrom.measurements:judge_programs",
     # Servers under `--skip-idle`.
-    "judge_idle_time": "idle.remarks:judge_idle_time",
-    "Skipper": "idle.skipper:Skipper",
-    "SkippingWaits": "idle.skipping_waits:SkippingWaits",
+    "judge_idle_time": "servers.idle.remarks:judge_idle_time",
+    "Skipper": "servers.idle.skipper:Skipper",
+    "SkippingWaits": "servers.idle.skipping_waits:SkippingWaits",
+    # A verdict is printed. The reports are no optional part, but they stand above verdicts.
+    "verdict_as_text": "report.output_files:verdict_as_text",
 }
 """For each name that this module imports lazily, the module and attribute that define it.
 

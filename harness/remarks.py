@@ -21,3 +21,7 @@ class Alarm(Caveat):
     """A remark on what may be a bug, or may hide one. Searches and campaigns repeat it in their verdicts."""
 
     __slots__ = ()
+
+
+REMARK_KINDS: dict[str, type[str]] = {"asides": Aside, "caveats": Caveat, "alarms": Alarm}
+"""The classes of remarks, by the key under which a verdict's JSON lists the indices of such remarks."""

@@ -9,12 +9,12 @@ from msgspec.structs import replace
 
 from ..backends.capabilities import SIM
 from ..errors import HarnessError, HostsAwayError, UndecidedError, UsageError
-from ..findings.catalog import findings_of_store
-from ..findings.marks import Remark, change_remark, read_remarks
-from ..findings.nights import read_nights
-from ..findings.scope import Scope
 from ..search.generate.space import open_space
 from ..search.marked_seeds import MarkedSeeds
+from ..store.findings.catalog import findings_of_store
+from ..store.findings.marks import Remark, change_remark, read_remarks
+from ..store.findings.nights import read_nights
+from ..store.findings.scope import Scope
 from .journal import read_runs
 from .real_replays import Tried
 from .record import read_record, read_summary
@@ -24,12 +24,11 @@ from .shrinking import shrink_findings
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ..findings.known import Marks
-    from ..report.documents.campaign import Undone
+    from ..report.campaign_summary import Undone
+    from ..store.findings.known import Marks
     from ..store.run_journals import RunResult
     from .absent_hosts import Absences
     from .execute import Campaign
-    from .shrinking import Shrink
     from .totals import TestCounts, Totals
 
 
@@ -139,9 +138,7 @@ def _compare_and_mark(campaign: Campaign, seeds: MarkedSeeds, deadline: float) -
     return ""
 
 
-def shrink_what_was_left(
-    campaign: Campaign, shrink: Shrink, deadline: float, tell: Callable[[str], object]
-) -> list[Undone]:
+def shrink_what_was_left(campaign: Campaign, deadline: float, tell: Callable[[str], object]) -> list[Undone]:
     """Shrink the findings for which the campaign before had no time, unless their replays have passed.
 
     Return the replays of the other bugs that this has met.
@@ -150,4 +147,4 @@ def shrink_what_was_left(
     tonight = (night for night in read_nights(campaign.store) if night.campaign == campaign.folder.name)
     passed = {night.finding for night in tonight if night.change in ("gone", "not seen")}
     due = {name: None for name in left if name not in passed}
-    return [each for each in shrink_findings(campaign, due, shrink, deadline, tell) if each.what == "replay"]
+    return [each for each in shrink_findings(campaign, due, deadline, tell) if each.what == "replay"]

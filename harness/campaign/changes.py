@@ -20,10 +20,11 @@ from ..plugins import registry
 from ..plugins.allowed_code import code_files
 from ..plugins.revisions import commits_since, revision_of
 from ..plugins.source_files import is_ours, roots_of, source_of
+from ..report.campaign_summary import Commits
 from ..report.code_changes import changes_file
 from ..support.files import replace_file
 from ..support.private_files import private_files
-from .record import Commits, read_summary
+from .record import read_summary
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

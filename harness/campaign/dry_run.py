@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from math import inf
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from msgspec import UNSET
+from msgspec.structs import asdict
 
 from ..backends.hosts.failures import refuse
-from ..findings.states import CLOSED
 from ..plugins import registry
+from ..report.campaign_summary import DescribedTest, Outline, PlannedTest
 from ..search.extent import LEAST_RUNS
+from ..store.findings.states import CLOSED
 from .retests import due_retests
 from .schedule import Share
 
@@ -19,7 +23,7 @@ if TYPE_CHECKING:
     from .plan import CampaignPlan, Test
 
 
-def outline_of(campaign: Campaign) -> dict[str, Any]:
+def outline_of(campaign: Campaign) -> Outline:
     """Return the tests of a campaign, and the findings that it would replay.
 
     Raises:
@@ -27,20 +31,25 @@ def outline_of(campaign: Campaign) -> dict[str, Any]:
     """
     tests = [test for test in campaign.tests if not test.canary]
     weights = sum(test.weight for test in tests)
-    return {
-        "plan": campaign.record.source,
-        "tests": [{**_described(test), "share": test.weight / weights, "runs": test.runs} for test in tests],
-        "canaries": [_described(test) for test in campaign.tests if test.canary],
-        "replays": [due.finding.id for due in due_retests(campaign) if due.finding.state not in CLOSED],
-        "resumes": campaign.folder.name if campaign.goes_on else None,
-        "warnings": [*_warnings(campaign.plan, campaign.tests), *_about_hosts(campaign.tests)],
-    }
+    return Outline(
+        plan=campaign.record.source,
+        tests=tuple(
+            PlannedTest(**asdict(_described(test)), share=test.weight / weights, runs=test.runs)
+            for test in tests
+        ),
+        canaries=tuple(_described(test) for test in campaign.tests if test.canary),
+        replays=tuple(due.finding.id for due in due_retests(campaign) if due.finding.state not in CLOSED),
+        resumes=campaign.folder.name if campaign.goes_on else None,
+        warnings=(*_warnings(campaign.plan, campaign.tests), *_about_hosts(campaign.tests)),
+    )
 
 
-def _described(test: Test) -> dict[str, Any]:
-    fields = {name: getattr(test, name) for name in ("on", "workload", "faults", "bugs", "settings")}
-    fields |= {"workload_options": test.workload_options} if test.workload_options else {}
-    return {"system": registry.find("systems", test.system).value.name, **fields}
+def _described(test: Test) -> DescribedTest:
+    return DescribedTest(
+        system=registry.find("systems", test.system).value.name,
+        **{name: getattr(test, name) for name in ("on", "workload", "faults", "bugs", "settings")},
+        workload_options=test.workload_options or UNSET,
+    )
 
 
 def _warnings(plan: CampaignPlan, tests: Sequence[Test]) -> Iterator[str]:

@@ -42,9 +42,9 @@ from ..errors import HarnessError, UsageError
 from ..plugins.loaded_code import keep_one_version
 from ..spec.code_identity import CodeIdentity, difference
 from ..spec.sharing import mask_records
+from ..support.child import SHUTDOWN_SECONDS
 from ..support.kept_secrets import borrow, known_secrets
 from ..support.python import python_command
-from ..support.subcommand import SHUTDOWN_SECONDS
 from ..support.workers import TASK_TIMEOUT_SECONDS
 from .code import identity_of
 from .real import Searches, Slice

@@ -15,13 +15,13 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
-from ..findings.scope import ANY
 from ..report.text import plural
+from ..store.findings.scope import ANY
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..findings.catalog import Finding
+    from ..store.findings.catalog import Finding
     from .totals import TestCounts
     from .triage import CampaignFinding
 

@@ -10,24 +10,26 @@ from __future__ import annotations
 import shutil
 from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from ..backends.capabilities import is_simulated
 from ..errors import UsageError
-from ..findings.fingerprint import broader_ids, fingerprints
-from ..findings.nights import Night, read_nights, record_nights
 from ..runner.unfinished import await_runs, runs_in, verdict_to_keep
 from ..spec.record import stored_record
 from ..store.directory import RunDirectory, move_run
+from ..store.findings.fingerprint import broader_ids, fingerprints
+from ..store.findings.nights import Night, read_nights, record_nights
 from ..store.run_journals import RunResult
 from .journal import CampaignJournal, read_runs
 from .record import has_ended, read_record, read_summary
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Iterator
     from pathlib import Path
+
+    from ..store.stored_verdict import StoredVerdict
 
 WORK = "work"
 
@@ -103,8 +105,8 @@ def _record_replay(run: RunResult, campaign: Path, store: Path) -> None:
     record_nights(store, [night for night in nights if night.finding not in recorded])
 
 
-def _with_findings(run: RunResult, verdict: Mapping[str, Any]) -> RunResult:
-    found = fingerprints(run.system, verdict.get("violations", ()))
+def _with_findings(run: RunResult, verdict: StoredVerdict) -> RunResult:
+    found = fingerprints(run.system, verdict.violations_as_json())
     return run.with_verdict(verdict, *(fingerprint.id for fingerprint in found))
 
 

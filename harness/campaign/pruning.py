@@ -11,10 +11,10 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..errors import UsageError
-from ..findings.catalog import findings
-from ..findings.index import Query
-from ..findings.lookup import runs_of
 from ..store.directory import RunDirectory
+from ..store.findings.catalog import findings
+from ..store.findings.index import Query
+from ..store.findings.lookup import runs_of
 from ..store.recognise import shrunk_runs
 from .journal import CAMPAIGNS, RUNS, fold_journal
 from .record import finished_campaigns
@@ -22,7 +22,7 @@ from .record import finished_campaigns
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from ..findings.index import Index
+    from ..store.findings.index import Index
 
 KEPT_OF_KNOWN = 10
 

@@ -10,16 +10,14 @@ A test is not searched if its runs have to be alike, or may do only what its own
 from __future__ import annotations
 
 import dataclasses
-import os
 from contextlib import suppress
 from math import inf
 from pathlib import Path
 from time import monotonic
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from ..backends.capabilities import NAMESPACES, has
 from ..errors import UsageError
 from ..search.real.budget import DEFAULT_OVERTIME, Budget
 from ..search.real.search import RealSearch
@@ -31,10 +29,10 @@ from ..store.run_journals import FAILED, RunResult
 from .bounds import read_bound
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable
 
     from ..search.real.progress import Progress
-    from ..support.subcommand import Main
+    from ..store.stored_verdict import StoredVerdict
     from .plan import Test
     from .runs import Runs
 
@@ -74,13 +72,12 @@ class Searches:
     """Makes a campaign's real runs on one machine, and keeps each test's search between batches of runs.
 
     As many clusters run at once as the machine's load allows, unless `is_serial` or the test limits that.
-    `load_main` returns the entry function of the command line. If it is given, runs can be started by forking
-    this process.
+    With `may_fork`, the runs of a search are forks of this process.
     """
 
-    def __init__(self, *, is_serial: bool = False, load_main: Callable[[], Main] | None = None) -> None:
+    def __init__(self, *, is_serial: bool = False, may_fork: bool = False) -> None:
         self._is_serial = is_serial
-        self._load_main = load_main
+        self._may_fork = may_fork
         self._searches: dict[int, RealSearch] = {}
 
     def run_slice(
@@ -112,14 +109,12 @@ class Searches:
         )
 
     def _open(self, runs: Runs, test: Test, budget: Budget, seed: int) -> RealSearch:
-        # A fork could become root only by running our own command line again.
-        may_fork = test.is_searched and (os.geteuid() == 0 or not has(test.on, NAMESPACES))
         return RealSearch(
             space_of(test),
             runs.work,
             budget,
             seed,
-            main=self._load_main() if self._load_main and may_fork else None,
+            may_fork=self._may_fork and test.is_searched,
             marks=runs.marks,
             usual=test.options(seed=None) if test.has_usual_runs else None,
             follows_up=not (test.canary or test.is_of_running_system),
@@ -140,23 +135,23 @@ class _SliceRecords:
         return self._runs.scratch(self._runs.number_of(self._place, seed))
 
     def add(
-        self, result: RunResult, verdict: Mapping[str, Any], folder: Path | None
+        self, result: RunResult, verdict: StoredVerdict, folder: Path | None
     ) -> tuple[RunResult, Path | None]:
         test, before, self._reported_at = self._test, self._reported_at, monotonic()
         if test.canary and result.verdict != FAILED:
             result = replace(result, findings=())
             folder = None
-        if result.verdict == "unknown" and test.hosts:
-            outcome = stored_record(RunDirectory(Path(verdict["run"]))).outcome
+        if result.verdict == "unknown" and test.hosts and verdict.run:
+            outcome = stored_record(RunDirectory(Path(verdict.run))).outcome
             result = replace(
                 result, away=dict.fromkeys(outcome.lost_hosts if outcome else (), "it was lost during a run")
             )
         if result.verdict != FAILED and not result.is_follow_up:
             names = (bound.measurement for bound in map(read_bound, test.bounds))
-            result = replace(result, measured={name: verdict["measurements"].get(name) for name in names})
-        if verdict.get("run") and not test.canary:
+            result = replace(result, measured={name: verdict.measurements.get(name) for name in names})
+        if verdict.run and not test.canary:
             with suppress(UsageError):  # it was killed
-                tested = stored_record(RunDirectory(Path(verdict["run"]))).tested
+                tested = stored_record(RunDirectory(Path(verdict.run))).tested
                 result = replace(result, executed=tested.executed if tested else ())
         result = replace(
             result,

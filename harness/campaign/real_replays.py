@@ -5,15 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from math import inf
 from time import monotonic
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from ..findings.fingerprint import fingerprints
+from ..store.findings.fingerprint import fingerprints
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Sequence
 
-    from ..findings.catalog import Finding
-    from ..findings.replay_rate import ReplayRate
+    from ..store.findings.catalog import Finding
+    from ..store.findings.replay_rate import ReplayRate
+    from ..store.stored_verdict import StoredVerdict
 
 REAL_TRIES = 3
 """A real finding is replayed until a replay fails, or until this many replays have not."""
@@ -29,7 +30,7 @@ CONFIRMING_SECONDS = 1200.0
 class Tried:
     """The real replays that one command has made so far, and the time that it has left for more."""
 
-    verdicts: dict[str, list[Mapping[str, Any]]] = field(default_factory=dict)
+    verdicts: dict[str, list[StoredVerdict]] = field(default_factory=dict)
     """The verdicts of each run's replays, by the run's specification. One may stand for many repeats."""
     seconds_left: float = CONFIRMING_SECONDS
     deadline: float = inf
@@ -37,15 +38,15 @@ class Tried:
 
 
 def replays_of_a_night(
-    finding: Finding, rate: ReplayRate, replay: Callable[[float | None], Mapping[str, Any]], tried: Tried
-) -> list[Mapping[str, Any]]:
+    finding: Finding, rate: ReplayRate, replay: Callable[[float | None], StoredVerdict], tried: Tried
+) -> list[StoredVerdict]:
     """Replay an open finding on real processes as often as is useful, and return the verdicts.
 
     `replay(None)` makes one run. `replay(seconds)` repeats the run until it fails, or has passed about ten
     times. `rate` says how often earlier replays showed the finding. Replays beyond the first `REAL_TRIES` use
     up the time that is left in `tried`. No further replay begins that would end after its deadline.
     """
-    verdicts: list[Mapping[str, Any]] = []
+    verdicts: list[StoredVerdict] = []
     began = monotonic()
 
     def has_time() -> bool:
@@ -66,7 +67,7 @@ def replays_of_a_night(
     return verdicts
 
 
-def _wants_more_failures(finding: Finding, rate: ReplayRate, verdicts: Sequence[Mapping[str, Any]]) -> bool:
+def _wants_more_failures(finding: Finding, rate: ReplayRate, verdicts: Sequence[StoredVerdict]) -> bool:
     """Return whether to replay a finding again, to estimate better how often a replay reproduces it.
 
     `verdicts` are those of this campaign's replays so far, of which at least one must have reproduced it.
@@ -78,7 +79,7 @@ def _wants_more_failures(finding: Finding, rate: ReplayRate, verdicts: Sequence[
     return shows_only_this and has_same_findings and is_unsure and len(verdicts) - len(failures) < REAL_TRIES
 
 
-def _wants_more_passes(rate: ReplayRate, verdicts: Sequence[Mapping[str, Any]]) -> bool:
+def _wants_more_passes(rate: ReplayRate, verdicts: Sequence[StoredVerdict]) -> bool:
     """Return whether all replays of a finding have passed, and a few more could show that the bug is gone."""
     passed = count_passes(verdicts)
     lacking = rate.after(shown=0, passed=passed).passes_lacking()
@@ -87,35 +88,33 @@ def _wants_more_passes(rate: ReplayRate, verdicts: Sequence[Mapping[str, Any]]) 
     return len(verdicts) == REAL_TRIES or (lacking > 0 and is_series_of_passes(verdicts[-1]))
 
 
-def failures_among(verdicts: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    return [verdict for verdict in verdicts if verdict["valid"] is False]
+def failures_among(verdicts: Sequence[StoredVerdict]) -> list[StoredVerdict]:
+    return [verdict for verdict in verdicts if verdict.valid is False]
 
 
-def count_passes(verdicts: Sequence[Mapping[str, Any]]) -> int:
+def count_passes(verdicts: Sequence[StoredVerdict]) -> int:
     """Count the replays that passed.
 
-    A verdict with the field `regression` summarises a series of replays, which stops at its first failure.
+    A verdict with a `regression` summarises a series of replays, which stops at its first failure.
     """
     return sum(
-        verdict["regression"]["runs"] - (verdict["valid"] is False)
-        if "regression" in verdict
-        else verdict["valid"] is True
+        verdict.regression.runs - (verdict.valid is False) if verdict.regression else verdict.valid is True
         for verdict in verdicts
     )
 
 
-def is_series_of_passes(verdict: Mapping[str, Any]) -> bool:
+def is_series_of_passes(verdict: StoredVerdict) -> bool:
     """Return whether a verdict summarises a complete series of replays in which none failed.
 
     Such a series also injects faults at any disk calls that were added to the code since the original run.
     """
-    return verdict.get("regression", {}).get("result") in ("gone", "unchanged")
+    return verdict.regression is not None and verdict.regression.result in ("gone", "unchanged")
 
 
-def findings_in(finding: Finding, verdict: Mapping[str, Any]) -> list[str]:
-    return [found.id for found in fingerprints(finding.system, verdict["violations"])]
+def findings_in(finding: Finding, verdict: StoredVerdict) -> list[str]:
+    return [found.id for found in fingerprints(finding.system, verdict.violations_as_json())]
 
 
-def shows(finding: Finding, verdict: Mapping[str, Any]) -> bool:
-    kinds = (violation["kind"] for violation in verdict["violations"])
+def shows(finding: Finding, verdict: StoredVerdict) -> bool:
+    kinds = (violation.kind for violation in verdict.violations)
     return finding.kind in kinds or finding.id in findings_in(finding, verdict)

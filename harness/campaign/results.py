@@ -7,22 +7,22 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from time import monotonic
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from ..errors import UndecidedError, UsageError, is_disk_refusal
-from ..findings.catalog import SMALLEST
-from ..findings.nights import FAILING, Night, record_nights
-from ..findings.outages import record_outages
 from ..report.campaign import MAX_FINDINGS, render_campaign, render_campaign_junit
 from ..report.run_page import write_report
+from ..report.web.in_store import write_pages
 from ..runner.signals import interrupts
 from ..store.directory import RunDirectory
+from ..store.findings.catalog import SMALLEST
+from ..store.findings.nights import record_nights
+from ..store.findings.outages import record_outages
 from ..support.files import replace_file
 from ..support.outputs import JUNIT, write_output
-from ..support.typed_json import from_json
-from ..web.in_store import write_pages
+from ..support.typed_json import to_json
 from .baseline import keep_baseline
 from .execute import no_room
 from .record import SUMMARY, write_record
@@ -31,12 +31,11 @@ from .summary import summarise
 from .totals import Totals
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable
 
-    from ..report.documents.campaign import Undone
+    from ..report.campaign_summary import CampaignSummary, SummarisedFinding, Undone
     from .execute import Campaign
     from .schedule import Schedule
-    from .shrinking import Shrink
 
 
 def finish(
@@ -44,11 +43,10 @@ def finish(
     schedule: Schedule,
     *,
     new_baseline: bool,
-    shrink: Shrink,
     tell: Callable[[str], object],
     junit: Path | None = None,
     totals: Totals | None = None,
-) -> dict[str, Any]:
+) -> CampaignSummary:
     """Write the reports of a campaign that ended or was stopped, and return its summary.
 
     `tell` gets sentences about progress, and `junit` a copy of the JUnit report. `totals` are those that
@@ -60,9 +58,7 @@ def finish(
     """
     totals = totals or Totals.of_journal(campaign)
     try:
-        return _finish(
-            campaign, schedule, totals, new_baseline=new_baseline, shrink=shrink, tell=tell, junit=junit
-        )
+        return _finish(campaign, schedule, totals, new_baseline=new_baseline, tell=tell, junit=junit)
     except (UsageError, UndecidedError, OSError) as error:
         if not is_disk_refusal(error):
             raise
@@ -82,22 +78,21 @@ def _finish(
     totals: Totals,
     *,
     new_baseline: bool,
-    shrink: Shrink,
     tell: Callable[[str], object],
     junit: Path | None,
-) -> dict[str, Any]:
+) -> CampaignSummary:
     with interrupts() as interrupted:
         summary = _summary(campaign, schedule, totals)
         if not schedule.stopped:
             record_nights(
                 campaign.store,
-                (from_json(Night, finding["nights"][-1], "") for finding in summary["findings"]),
+                (finding.nights[-1] for finding in summary.findings),
             )
             record_outages(campaign.store, totals.recurring_outages, campaign.folder.name)
         _write_summary(campaign, summary, junit)  # in case the shrinking is killed
     if not schedule.stopped and not interrupted():
         try:
-            totals.undone += _shrink_failing(campaign, summary["findings"], shrink, schedule.deadline(), tell)
+            totals.undone += _shrink_failing(campaign, summary.findings, schedule.deadline(), tell)
         except KeyboardInterrupt:
             tell("Shrinking was interrupted; `splitbrain findings shrink` goes on with it.")
     with interrupts():
@@ -106,7 +101,7 @@ def _finish(
             summary = _summary(campaign, schedule, totals)  # with the smaller replays
             _write_summary(campaign, summary, junit)
         if not (schedule.stopped or interrupted()):
-            _write_run_reports(summary["findings"], until, tell)
+            _write_run_reports(summary.findings, until, tell)
         if not write_pages(campaign.store, summary, until):
             tell("There was no time for the pages of all findings; `splitbrain serve` shows them.")
         if not schedule.stopped:
@@ -118,7 +113,7 @@ def _finish(
     return summary
 
 
-def _summary(campaign: Campaign, schedule: Schedule, totals: Totals) -> dict[str, Any]:
+def _summary(campaign: Campaign, schedule: Schedule, totals: Totals) -> CampaignSummary:
     return summarise(
         campaign,
         datetime.now(UTC).date(),
@@ -129,18 +124,17 @@ def _summary(campaign: Campaign, schedule: Schedule, totals: Totals) -> dict[str
     )
 
 
-def _write_summary(campaign: Campaign, summary: Mapping[str, Any], junit: Path | None) -> None:
+def _write_summary(campaign: Campaign, summary: CampaignSummary, junit: Path | None) -> None:
     text = render_campaign(summary, width=100, verbose=True, colour=False)
     replace_file(campaign.folder / "summary.txt", text + "\n")
-    replace_file(campaign.folder / SUMMARY, json.dumps(summary, indent=1) + "\n")
+    replace_file(campaign.folder / SUMMARY, json.dumps(to_json(summary), indent=1) + "\n")
     for file in filter(None, (campaign.folder / "junit.xml", junit)):
         write_output(file, render_campaign_junit(summary), JUNIT)
 
 
 def _shrink_failing(
     campaign: Campaign,
-    findings: Iterable[Mapping[str, Any]],
-    shrink: Shrink,
+    findings: Iterable[SummarisedFinding],
     deadline: float,
     tell: Callable[[str], object],
 ) -> list[Undone]:
@@ -151,21 +145,21 @@ def _shrink_failing(
     due = {}
     for finding in _first_failing(findings):
         # The time of an earlier night may not have sufficed, and a small run is soon shown to be gone.
-        is_small = Path(finding["replay"]).parent == campaign.store / SMALLEST
-        has_shown_again = finding["id"] in finding["nights"][-1]["showed"]
-        is_due = (has_shown_again or not is_small) if finding["simulated"] else finding["wanting"]
-        if is_due and finding["state"] != "seeded":
-            due[finding["id"]] = finding["in_campaign"]["run"]
-    return shrink_findings(campaign, due, shrink, deadline, tell)
+        is_small = Path(finding.replay).parent == campaign.store / SMALLEST
+        has_shown_again = finding.id in finding.nights[-1].showed
+        is_due = (has_shown_again or not is_small) if finding.simulated else finding.wanting
+        if is_due and finding.state != "seeded":
+            due[finding.id] = finding.in_campaign.run
+    return shrink_findings(campaign, due, deadline, tell)
 
 
-def _first_failing(findings: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    failing = [finding for finding in findings if finding["change"] in FAILING]
-    return sorted(failing, key=lambda finding: finding["state"] == "seeded")[:MAX_FINDINGS]
+def _first_failing(findings: Iterable[SummarisedFinding]) -> list[SummarisedFinding]:
+    failing = [finding for finding in findings if finding.is_failing]
+    return sorted(failing, key=lambda finding: finding.state == "seeded")[:MAX_FINDINGS]
 
 
 def _write_run_reports(
-    findings: Iterable[Mapping[str, Any]], deadline: float, tell: Callable[[str], object]
+    findings: Iterable[SummarisedFinding], deadline: float, tell: Callable[[str], object]
 ) -> None:
     """Write a report on one run of each finding that showed, until the monotonic `deadline`."""
     failing = _first_failing(findings)
@@ -173,7 +167,7 @@ def _write_run_reports(
         tell("Writing the report")
     for finding in failing:
         try:
-            if (run := finding["in_campaign"]["run"]) and monotonic() < deadline:
+            if (run := finding.in_campaign.run) and monotonic() < deadline:
                 write_report(RunDirectory(Path(run)))
         except UsageError as error:  # the finding is reported regardless
-            tell(f"{finding['id']}: {error}")
+            tell(f"{finding.id}: {error}")

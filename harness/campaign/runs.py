@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ..errors import HarnessError
-from ..findings.known import NO_MARKS, Marks
 from ..plugins import registry
 from ..plugins.loaded_code import keep_one_version
 from ..spec.code_identity import CodeIdentity, difference
+from ..store.findings.known import NO_MARKS, Marks
 from ..store.run_journals import RunResult
 from .code import identity_of
 from .simulated import simulate_one

@@ -2,32 +2,37 @@
 
 from __future__ import annotations
 
+import shlex
 from datetime import UTC, datetime
+from functools import partial
+from math import inf
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from time import monotonic
+from time import monotonic, process_time
 from typing import TYPE_CHECKING
 
-from ..errors import UndecidedError, UsageError
-from ..findings.catalog import SMALLEST, findings_of_store
-from ..findings.lookup import look_up
-from ..findings.states import OPEN_STATES
-from ..report.documents.campaign import Undone
+from ..commands.shrink import ShrinkOptions, case_to_shrink, shrink
+from ..errors import CommandError, UndecidedError, UsageError
+from ..plugins.allowed_code import guard_of_stored_run
+from ..plugins.loaded_code import one_version
+from ..report.campaign_summary import Undone
+from ..report.simulated_failure import keep_other_bugs, write_failure
 from ..search.real.budget import START_SECONDS
 from ..search.real.shrink_run import MAX_REAL_SHRINKS, is_worth_shrinking
+from ..search.shrink.shrinker import shrink as make_small
 from ..spec.record import stored_record
 from ..store.directory import RunDirectory
-from ..support.subcommand import Subcommand
-from .waiting import await_verdict
+from ..store.findings.catalog import SMALLEST, findings_of_store
+from ..store.findings.lookup import look_up
+from ..store.findings.states import OPEN_STATES
+from ..support.child import Child
+from .waiting import await_outcome
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ..findings.catalog import Finding
+    from ..store.findings.catalog import Finding
     from .execute import Campaign
-
-    Shrink = Callable[[Path, Finding, float, float], object]
-    """Shrinks a simulated finding of a store, for some processor seconds and until a monotonic time."""
 
 REAL_SHRINK_FACTOR = 4
 """A real finding is shrunk this many times longer than a simulated one, since its runs are slow."""
@@ -39,7 +44,6 @@ LEAST_REAL_RUNS = 2
 def shrink_findings(
     campaign: Campaign,
     runs: Mapping[str, str | None],
-    shrink: Shrink,
     deadline: float,
     tell: Callable[[str], object],
 ) -> list[Undone]:
@@ -62,7 +66,7 @@ def shrink_findings(
             left = deadline - monotonic()
             if finding.is_simulated and left >= LEAST_SIMULATED_SECONDS:
                 tell(f"Looking for the smallest run that shows {name}")
-                shrink(store, finding, seconds, deadline)
+                shrink_finding(store, finding, seconds, tell, deadline)
                 continue
             if finding.is_simulated:
                 is_due = finding.replay.parent != store / SMALLEST
@@ -91,9 +95,43 @@ def _shrink_plan(
     """Shrink a real run in a process of its own, which may have to become root. Raises UsageError."""
     doing = f"Looking for the faults that {finding.id} needs"
     tell(doing)
-    words = ["shrink", str(run.path), "--kind", finding.kind, "--time-limit", f"{max(seconds, 1):.0f}"]
+    options = ShrinkOptions(kind=finding.kind, seconds=max(seconds, 1))
     with TemporaryDirectory(prefix="splitbrain-") as store:
-        command = Subcommand(words, Path(store), 2 * seconds, takes_store=False)
-        result = await_verdict(command, doing, tell, deadline)
-    if result.get("error"):
-        raise UsageError(result["reason"])
+        child = Child(partial(_shrink_as_child, run.path, options), Path(store), 2 * seconds)
+        outcome = await_outcome(child, doing, tell, deadline)
+    if isinstance(outcome, CommandError):
+        raise UsageError(str(outcome))
+
+
+def _shrink_as_child(run: Path, options: ShrinkOptions) -> object:
+    with guard_of_stored_run(), one_version():
+        return shrink(run, options)
+
+
+def shrink_finding(
+    store: Path, finding: Finding, seconds: float, tell: Callable[[str], object], deadline: float = inf
+) -> Path:
+    """Shrink the replay of a finding that was seen in simulation, and return the new replay file's path.
+
+    `seconds` are processor time, so that a busy machine gets as far as an idle one. The monotonic time
+    `deadline` ends it in any case.
+
+    Raises:
+        UsageError: it doesn't show the finding any more.
+    """
+    output = store / SMALLEST / f"{finding.id}.json"
+    case = case_to_shrink(finding.replay)
+
+    def clock() -> float:
+        return process_time() + (seconds if monotonic() > deadline else 0.0)
+
+    shrunk = make_small(case, finding.kind, alike=True, seconds=seconds, clock=clock)
+    write_failure(shrunk.case, output)
+    seen = {name for each in findings_of_store(store) for name in (each.id, *each.also)}
+    others = {symptom: other for symptom, other in shrunk.others.items() if symptom not in seen}
+    for run in keep_other_bugs(others, store / finding.system).values():
+        tell(f"A smaller case showed another violation, and is kept in {run}.")
+    if not shrunk.complete:
+        again = shlex.join(["splitbrain", "findings", "shrink", finding.id, "--store", str(store)])
+        tell(f"The time for shrinking ran out; `{again}` continues.")
+    return output

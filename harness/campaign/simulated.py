@@ -11,18 +11,18 @@ from msgspec.structs import replace
 
 from ..backends.sim.watchdog import StuckError
 from ..errors import UndecidedError, UsageError, is_disk_refusal
-from ..findings.fingerprint import fingerprint
-from ..replay.simulated_run import keep_case
 from ..search.generate.cases import draw, surveyed
 from ..search.task import Task, case_of, repeats
 from ..simulation.coverage import milestones_of
+from ..simulation.stored_run import keep_case
+from ..store.findings.fingerprint import fingerprint
 from ..store.run_journals import FAILED, RunResult
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from ..findings.known import Marks
+    from ..store.findings.known import Marks
     from .plan import Test
 
 NOT_DETERMINISTIC = "The same simulated test ran differently a second time, so a node is not deterministic."

@@ -1,4 +1,4 @@
-"""The summary of a campaign as plain data, for `--json` and the reports.
+"""The summary of a campaign for `--json` and the reports.
 
 Everything follows from the plan and the journal, so a campaign can be summarised while it runs or long after.
 The first of these decides the exit code: an unexpected finding; an error of splitbrain; a reason
@@ -12,11 +12,12 @@ from __future__ import annotations
 import dataclasses
 import shlex
 from collections import Counter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from ..conclusion.summary import (
+from ..errors import UNKNOWN
+from ..judging.conclusion.summary import (
     Summary,
     about_cleared_outages,
     about_known,
@@ -24,22 +25,28 @@ from ..conclusion.summary import (
     summary_of,
     unrepeated_crash,
 )
-from ..errors import UNKNOWN
-from ..findings.known import Marks
-from ..findings.states import CLOSED
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
+from ..report.campaign_summary import (
+    BrokenRun,
+    CampaignSummary,
+    ClearedOutage,
+    JudgedBound,
+    RunsUnderFault,
+    SystemUnderTest,
+    Undone,
+)
 from ..report.code_changes import changed_files, changes_file, read_changes
-from ..report.documents.campaign import Undone
 from ..report.text import plural
 from ..search.real.follow_up import settling_command
+from ..store.findings.known import Marks
+from ..store.findings.states import CLOSED
 from ..store.run_journals import RunResult, share_under_faults
-from ..support.typed_json import to_json
 from ..verdict import Cause
 from .absent_hosts import read_absences
 from .baseline import DamagedBaselineError, judge_bounds
 from .known_rates import with_rates
-from .totals import MAX_LISTED_RUNS, MORE_TIME, OUTCOMES, Totals
+from .totals import MAX_LISTED_RUNS, MORE_TIME, OUTCOMES, TestCounts, Totals
 from .triage import CampaignFinding, what_was_found
 from .verdicts import JudgedTest, judge_tests
 
@@ -61,7 +68,7 @@ def summarise(
     interrupted: bool = False,
     why: str = "",
     took: float | None = None,
-) -> dict[str, Any]:
+) -> CampaignSummary:
     """Return the summary of a campaign so far.
 
     `why` says what interrupted the campaign, if it was not the user. It is a clause, or whole sentences if
@@ -126,61 +133,56 @@ def summarise(
     absences = read_absences(campaign.folder)
     about_hosts = [f"{absence}." for absence in absences if str(absence) not in reason]
     reason = " ".join([reason, *about_hosts[-MAX_LISTED_ABSENCES:]])
-    return {
-        "version": 1,
-        "valid": verdict.valid,
-        "exit_code": code,
-        "reason": reason,
-        "campaign": campaign.folder.name,
-        "plan": campaign.record.source,
-        "folder": str(campaign.folder),
-        "store": str(campaign.store),
-        "started": campaign.record.started,
-        "before": campaign.record.before,
-        "systems": _systems(campaign),
-        "runs": runs,
-        "excused": known_runs,
-        "seconds": round(totals.seconds, 1),
-        "took": None if took is None else round(took, 1),
-        "under_faults": share_under_faults(run for test_counts in tests for run in test_counts.real_runs),
-        "findings": [shown.to_json() for shown in found],
-        "bounds": bounds,
-        "outages": to_json(absences),
-        "doubts": [doubt.sentence for doubt in doubts],
-        "settle": [
+    canaries = (test_counts for test_counts in tallies if test_counts.test.canary)
+    return CampaignSummary(
+        valid=verdict.valid,
+        exit_code=code,
+        reason=reason,
+        campaign=campaign.folder.name,
+        plan=campaign.record.source,
+        folder=str(campaign.folder),
+        store=str(campaign.store),
+        started=campaign.record.started,
+        before=campaign.record.before,
+        systems=_systems(campaign),
+        runs=runs,
+        excused=known_runs,
+        seconds=round(totals.seconds, 1),
+        took=None if took is None else round(took, 1),
+        under_faults=share_under_faults(run for test_counts in tests for run in test_counts.real_runs),
+        findings=tuple(shown.summarised() for shown in found),
+        bounds=tuple(bounds),
+        outages=tuple(absences),
+        doubts=tuple(doubt.sentence for doubt in doubts),
+        settle=tuple(
             _settling(suspicion.latest, campaign.store / suspicion.latest.where)
             for test in tests
             for suspicion in test.search.open_suspicions[:MAX_LISTED_RUNS]
             if suspicion.latest.where
-        ],
-        "longest_outage": about_longest_outage(test.search.longest_outage for test in tests),
-        "cleared_outages": [
-            {
-                "test": test.title,
-                "reason": outage.run.doubt or outage.run.reason,
-                "run": str(campaign.store / outage.run.where),
-            }
-            for test in tests
-            for outage in sorted(test.search.suspicions.values(), key=lambda outage: not outage.unexplained)
-            if outage.state == "cleared" and outage.run.where
-        ],
-        "failed": [{"number": run.number, "reason": run.reason} for run in totals.broken],
-        "canaries": [
-            {**test_counts.to_json(), "convicted": test_counts.outcomes["invalid"] > 0}
-            for test_counts in tallies
-            if test_counts.test.canary
-        ],
-        "tests": [test.to_json() for test in judged if not test.counts.test.canary],
-        "undone": [] if interrupted else to_json([*dict.fromkeys(_undone(found, judged)), *totals.undone]),
-        "coverage": [
-            {
-                **dict(zip(("system", "on", "workload", "fault"), key, strict=True)),
-                "runs": counts.total(),
-                **{outcome: counts[outcome] for outcome in OUTCOMES},
-            }
-            for key, counts in sorted(totals.coverage.items())
-        ],
-    }
+        ),
+        longest_outage=about_longest_outage(test.search.longest_outage for test in tests),
+        cleared_outages=tuple(outage for test in tests for outage in _cleared_outages(test, campaign.store)),
+        failed=tuple(BrokenRun(number=run.number, reason=run.reason) for run in totals.broken),
+        canaries=tuple(replace(each.counted(), convicted=each.outcomes["invalid"] > 0) for each in canaries),
+        tests=tuple(test.counted() for test in judged if not test.counts.test.canary),
+        undone=() if interrupted else (*dict.fromkeys(_undone(found, judged)), *totals.undone),
+        coverage=tuple(_runs_under_faults(totals)),
+    )
+
+
+def _cleared_outages(test: TestCounts, store: Path) -> Iterator[ClearedOutage]:
+    for outage in sorted(test.search.suspicions.values(), key=lambda outage: not outage.unexplained):
+        run = outage.run
+        if outage.state == "cleared" and run.where:
+            yield ClearedOutage(test=test.title, reason=run.doubt or run.reason, run=str(store / run.where))
+
+
+def _runs_under_faults(totals: Totals) -> Iterator[RunsUnderFault]:
+    for (system, on, workload, fault), counts in sorted(totals.coverage.items()):
+        outcomes = {outcome: counts[outcome] for outcome in OUTCOMES}
+        yield RunsUnderFault(
+            system=system, on=on, workload=workload, fault=fault, runs=counts.total(), **outcomes
+        )
 
 
 def _conclude(
@@ -188,7 +190,7 @@ def _conclude(
     found: Sequence[CampaignFinding],
     totals: Totals,
     doubts: Sequence[Doubt],
-    bounds: Sequence[Mapping[str, Any]],
+    bounds: Sequence[JudgedBound],
     *,
     unstored: str,
     interrupted: bool,
@@ -211,7 +213,7 @@ def _conclude(
     failed = f"{failing:,} of {plural(runs, 'run')} failed{also}"
     violated = f"{len(wanting)} {found_words} attention ({states}): {failed}."
     passed = f"No {'other ' if expected else ''}violation in {plural(runs, 'run')}"
-    missed = next((bound["told"] for bound in bounds if bound["state"] == "missed"), "")
+    missed = next((bound.told for bound in bounds if bound.state == "missed"), "")
     if broken := totals.broken:
         sentence = (
             f"{plural(totals.broken_runs, 'run')} could not be carried out. The first: {broken[0].reason}"
@@ -270,26 +272,26 @@ def _settling(run: RunResult, folder: Path) -> str:
     return settling_command(run, folder) if run.settle else shlex.join(["splitbrain", "replay", str(folder)])
 
 
-def _systems(campaign: Campaign) -> list[dict[str, Any]]:
+def _systems(campaign: Campaign) -> tuple[SystemUnderTest, ...]:
     """Return the revision of each system, and its files that have changed since the campaign before."""
     tested = {test.system for test in campaign.tests if not test.canary}
     revisions = {
         registry.find("systems", name).value.name: campaign.record.revisions.get(name, "") for name in tested
     }
-    return [
-        {
-            "system": name,
-            "revision": revision,
-            "changed": changed_files(read_changes(changes_file(campaign.folder, name))),
-            "commits": to_json(campaign.record.commits.get(name)),
-        }
+    return tuple(
+        SystemUnderTest(
+            system=name,
+            revision=revision,
+            changed=tuple(changed_files(read_changes(changes_file(campaign.folder, name)))),
+            commits=campaign.record.commits.get(name),
+        )
         for name, revision in sorted(revisions.items())
-    ]
+    )
 
 
-def _undecided(bounds: Sequence[Mapping[str, Any]]) -> str:
+def _undecided(bounds: Sequence[JudgedBound]) -> str:
     """Return a caveat for a passing verdict about the first undecided performance bound, or ""."""
-    return next((f" The bound {bound['told']}" for bound in bounds if bound["state"] == "undecided"), "")
+    return next((f" The bound {bound.told}" for bound in bounds if bound.state == "undecided"), "")
 
 
 def _counted(states: Mapping[str, int]) -> str:

@@ -4,23 +4,25 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from itertools import chain
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.checkers.values import listed
 
-from ..conclusion.doubts import doubts_about_known_runs, doubts_about_recurring
 from ..faults.targets import split_aim
-from ..findings.scope import groups_of
+from ..judging.conclusion.doubts import doubts_about_known_runs, doubts_about_recurring
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
+from ..report.campaign_summary import CountedTest
 from ..report.text import plural
 from ..search.extent import too_few
 from ..search.tally import SearchResult
 from ..search.task import Task
 from ..search.verdict import conclude_search
 from ..simulation.coverage import milestones_of
+from ..store.findings.scope import groups_of
 from ..store.run_journals import FAILED, RunResult
 from ..support.kept_secrets import by_name, concealed_words
 from ..verdict import Cause
@@ -31,9 +33,9 @@ from .triage import CampaignFinding, Subject, subject_of
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ..findings.configuration import Configuration
-    from ..findings.known import Marks
-    from ..report.documents.campaign import Undone
+    from ..report.campaign_summary import Undone
+    from ..store.findings.configuration import Configuration
+    from ..store.findings.known import Marks
     from .execute import Campaign
     from .plan import Test
 
@@ -86,32 +88,34 @@ class TestCounts:
         if not self.test.shares_machine:
             self.real_runs.append(run)
 
-    def to_json(self) -> dict[str, Any]:
-        """Return the counts."""
+    def counted(self) -> CountedTest:
+        """Return the counts, as a summary has them."""
         test = self.test
         extent = self.search.extent
-        checks_off = sorted(self.search.checks_off)
-        return {
-            "system": self.name,
-            "on": test.on,
-            "workload": test.workload,
-            "faults": None if test.faults is None else list(test.faults),
-            "bugs": list(test.bugs),
-            "settings": list(concealed_words(test.settings, by_name)),
-            **({"workload_options": list(test.workload_options)} if test.workload_options else {}),
-            "key": test.key,
-            "runs": self.outcomes.total(),
-            **{outcome: self.outcomes[outcome] for outcome in OUTCOMES},
-            **({"extent": extent.to_json(self.system)} if extent.sizes else {}),
-            "too_few": self.too_few,
-            "alarm": next(
-                (f"In the run with seed {run.seed}: {run.alarm}" for run in self.real_runs if run.alarm), ""
-            ),
-            "excused": self.known_runs,
-            "not_tested": self.not_tested() | ({"checks": checks_off} if checks_off else {}),
-        }
+        checks_off = tuple(sorted(self.search.checks_off))
+        alarms = (f"In the run with seed {run.seed}: {run.alarm}" for run in self.real_runs if run.alarm)
+        return CountedTest(
+            system=self.name,
+            on=test.on,
+            workload=test.workload,
+            faults=test.faults,
+            bugs=test.bugs,
+            settings=tuple(concealed_words(test.settings, by_name)),
+            workload_options=test.workload_options or UNSET,
+            key=test.key,
+            runs=self.outcomes.total(),
+            valid=self.outcomes["valid"],
+            invalid=self.outcomes["invalid"],
+            unknown=self.outcomes["unknown"],
+            failed=self.outcomes[FAILED],
+            extent=extent.reached(self.system) if extent.sizes else UNSET,
+            too_few=self.too_few,
+            alarm=next(alarms, ""),
+            excused=self.known_runs,
+            not_tested=self.not_tested() | ({"checks": checks_off} if checks_off else {}),
+        )
 
-    def not_tested(self) -> dict[str, list[str]]:
+    def not_tested(self) -> dict[str, tuple[str, ...]]:
         """Return the workloads and the faults of a real test that were in no run with a verdict."""
         test = self.test
         if test.shares_machine or test.canary or test.bugs:
@@ -122,8 +126,8 @@ class TestCounts:
         faults = space.faults if test.is_searched else test.faults or ()
         tested = {fault for run in judged for fault in (run.faults if run.tested is None else run.tested)}
         return {
-            "workloads": sorted(set(workloads) - {run.workload for run in judged}),
-            "faults": [fault for fault in faults if split_aim(fault)[0] not in tested],
+            "workloads": tuple(sorted(set(workloads) - {run.workload for run in judged})),
+            "faults": tuple(fault for fault in faults if split_aim(fault)[0] not in tested),
         }
 
     @property

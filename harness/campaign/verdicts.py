@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from ..conclusion.summary import about_known, unrepeated_crash
-from ..findings.configuration import in_words
-from ..findings.states import OPEN_STATES
+from msgspec.structs import replace
+
+from ..judging.conclusion.summary import about_known, unrepeated_crash
 from ..judging.rules.objections import Doubt
 from ..report.text import plural
+from ..store.findings.configuration import in_words
+from ..store.findings.states import OPEN_STATES
 from ..verdict import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from ..report.campaign_summary import CountedTest
     from ..store.run_journals import RunResult
     from .totals import TestCounts
     from .triage import CampaignFinding
@@ -26,7 +29,7 @@ class JudgedTest(NamedTuple):
     findings: Sequence[str]
     doubts: Sequence[Doubt]
 
-    def to_json(self) -> dict[str, Any]:
+    def counted(self) -> CountedTest:
         """Return the test's counts, with its `verdict` in a word and the `reason` for that."""
         counts = self.counts
         runs = plural(counts.outcomes.total(), "run")
@@ -45,7 +48,7 @@ class JudgedTest(NamedTuple):
         else:
             verdict = "valid"
             reason = f"No unexpected violation in {runs}. {about_known(counts.known_runs)}".rstrip()
-        return {**counts.to_json(), "verdict": verdict, "reason": reason}
+        return replace(counts.counted(), verdict=verdict, reason=reason)
 
 
 def judge_tests(

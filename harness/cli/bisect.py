@@ -11,31 +11,32 @@ import click
 from msgspec.structs import replace
 
 from ..backends.capabilities import is_simulated
-from ..diagnosis.bisect import real_search
-from ..diagnosis.bisect.real_runs import real_revisions
-from ..diagnosis.bisect.revision_runs import RevisionRuns
-from ..diagnosis.bisect.search import DEFAULT_TIME, Answer, Bisection
-from ..diagnosis.bisect.tree import commits_between, other_revisions, release_before
+from ..commands.shrink import case_to_shrink
+from ..commands.which_code import say_which_code
 from ..errors import UNKNOWN, VALID, UsageError
-from ..findings.fingerprint import fingerprint
-from ..findings.lookup import look_up
-from ..replay.file import read_replay, write_replay
 from ..report.bisect import bisection_to_json, render_bisection
+from ..report.search_progress import SearchProgress
 from ..runner.signals import interrupts
+from ..search.diagnosis.bisect import real_search
+from ..search.diagnosis.bisect.real_runs import real_revisions
+from ..search.diagnosis.bisect.revision_runs import RevisionRuns
+from ..search.diagnosis.bisect.search import DEFAULT_TIME, Answer, Bisection
+from ..search.diagnosis.bisect.tree import commits_between, other_revisions, release_before
 from ..search.reproduce_run import violated
+from ..simulation.replay_file import read_replay, write_replay
 from ..spec.record import RUN, stored_record
 from ..store.directory import RunDirectory, is_run
+from ..store.findings.fingerprint import fingerprint
+from ..store.findings.lookup import look_up
 from ..support.outputs import REPLAY_FILE, refuse_foreign
-from .options import PATH, build_option, emit, json_option, store_option, time_option
+from .options import PATH, build_option, console, emit, json_option, store_option, time_option
 from .run_flags import install_option
-from .shrink import Progress, case_to_shrink
-from .which_code import say_which_code
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ..diagnosis.bisect.suspects import Suspects
-    from ..findings.catalog import Finding
+    from ..search.diagnosis.bisect.suspects import Suspects
+    from ..store.findings.catalog import Finding
 
 
 @click.command()
@@ -95,8 +96,12 @@ def _in_simulation(
     seconds = options["seconds"] or DEFAULT_TIME
     kinds = () if path.is_dir() else read_replay(path).expect.kinds
     wanted = {finding.id, *finding.also} if finding else {*kinds}
-    say_which_code(path)
-    with other_revisions(case) as (tree, moved), interrupts() as interrupted, Progress() as shown:
+    say_which_code(path, console())
+    with (
+        other_revisions(case) as (tree, moved),
+        interrupts() as interrupted,
+        SearchProgress(console().stream) as shown,
+    ):
         revision_runs = RevisionRuns(tree, moved)
         suspects = _suspects(tree.top, options)
         answer = Bisection(revision_runs, suspects, wanted, seconds, interrupted, shown.revisions).find()
@@ -115,12 +120,12 @@ def _on_processes(
     directory = RunDirectory(path)
     seconds = options["seconds"] or real_search.DEFAULT_TIME
     kind = violated(directory, finding.kind if finding else None)
-    shown_by_run = [each for each in directory.read("verdict.json")["violations"] if each["kind"] == kind]
+    shown_by_run = [each.to_json() for each in directory.read_verdict().violations if each.kind == kind]
     wanted = finding or fingerprint("", shown_by_run)
     with (
         real_revisions(directory, options["build"]) as revisions,
         interrupts() as interrupted,
-        Progress() as shown,
+        SearchProgress(console().stream) as shown,
     ):
         top = revisions.tree.top
         search = real_search.RealBisection(

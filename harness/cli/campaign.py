@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import json
 from contextlib import contextmanager
 from datetime import UTC, datetime
-from functools import cache
 from time import monotonic
 from typing import TYPE_CHECKING
 
@@ -18,15 +16,24 @@ from ..campaign.execute import conduct, no_room, open_campaign
 from ..campaign.real import Searches
 from ..campaign.results import finish
 from ..campaign.totals import Totals
+from ..commands.which_code import say_if_no_revision
 from ..errors import VALID, UndecidedError, UsageError, is_disk_refusal
 from ..plugins import registry
 from ..report.campaign import CampaignLine, render_campaign, render_dry_run
 from ..support.workers import cores
-from .explore_real import warm_main
-from .findings import shrink_finding
-from .options import BUDGET, FILE, emit, is_verbose, jobs_option, json_option, store_option, verbose_option
+from .options import (
+    BUDGET,
+    FILE,
+    as_json,
+    console,
+    emit,
+    is_verbose,
+    jobs_option,
+    json_option,
+    store_option,
+    verbose_option,
+)
 from .run_flags import install_option
-from .which_code import say_if_no_revision
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -110,10 +117,10 @@ def campaign(
     opened = open_campaign(plan, store, datetime.now(UTC))
     if dry_run:
         outline = outline_of(opened)
-        emit(json.dumps(outline) if json_output else render_dry_run(outline))
+        emit(as_json(outline) if json_output else render_dry_run(outline))
         return VALID
     for name in opened.record.revisions:
-        say_if_no_revision(registry.find("systems", name).value)
+        say_if_no_revision(registry.find("systems", name).value, console())
     if opened.remark:
         click.echo(opened.remark, err=True)
     click.echo(f"{'Resuming' if opened.goes_on else 'Starting'} {opened.folder}", err=True)
@@ -135,24 +142,22 @@ def campaign(
         schedule = conduct(
             opened,
             jobs=jobs or cores(),
-            searches=Searches(is_serial=jobs == 1, load_main=cache(warm_main)),
+            searches=Searches(is_serial=jobs == 1, may_fork=True),
             totals=totals,
             cluster=cluster,
             progress=progress,
             cluster_wait=cluster_wait,
             host_wait=host_wait,
             tell=line.tell,
-            shrink=shrink_finding,
             begun=begun,
         )
     summary = finish(
         opened,
         schedule,
         new_baseline=new_baseline,
-        shrink=shrink_finding,
         tell=line.tell,
         junit=junit,
         totals=totals,
     )
-    emit(json.dumps(summary) if json_output else render_campaign(summary, verbose=is_verbose()))
-    return int(summary["exit_code"])
+    emit(as_json(summary) if json_output else render_campaign(summary, verbose=is_verbose()))
+    return summary.exit_code

@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING
 import click
 from click.core import ParameterSource
 
+from ..commands.shrink import case_to_shrink
+from ..commands.which_code import say_which_code
 from ..errors import INVALID, UsageError
 from ..report import simulated_failure as explain
+from ..report.search_progress import SearchProgress
 from ..support.outputs import PAGE, write_output
-from .options import emit
-from .shrink import Progress, case_to_shrink
-from .which_code import say_which_code
+from .options import console, emit
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -37,10 +38,10 @@ def explain_simulated(
     """
     mode = "--cause" if cause else "--lines or a replay file"
     _refuse_others(ALLOWED if cause else ALLOWED - {"witness"} | {"lines"}, mode)
-    say_which_code(file)
+    say_which_code(file, console())
     case = case_to_shrink(file)
     try:
-        with Progress() as shown:
+        with SearchProgress(console().stream) as shown:
             if cause:
                 told = explain.by_cause(case, file, seconds, shown.futures)
             else:

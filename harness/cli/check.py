@@ -19,7 +19,7 @@ from ..report.output_files import Files, with_context, write_files, write_junit
 from ..verdict import Verdict, failed
 from .check_options import check_options, file_options
 from .help import OptionsByTopic
-from .options import FILE, PATH, emit, is_verbose, verbose_option
+from .options import FILE, PATH, console, emit, is_verbose, verbose_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -147,9 +147,9 @@ def answer(
     path = _opened(path)
     verdict = None
     if path.is_dir():
-        from .which_code import say_which_code
+        from ..commands.which_code import say_which_code
 
-        say_which_code(path, as_it_was=True)
+        say_which_code(path, console(), as_it_was=True)
     try:
         written.refuse_mistakes([path])
         with showing_steps() if path.is_dir() else nullcontext():
@@ -201,7 +201,7 @@ def _answer_many(batch: Batch, asked: CheckOptions, written: Files, *, json_outp
             summary.leave_out(str(path))
         else:
             verdict = one_run.doubting(alone)
-            line = summary.add(str(path), verdict.to_json(), verdict.exit_code)
+            line = summary.add(str(path), verdict)
             emit(_as_json(verdict) if json_output else line)
     if not summary.codes:
         raise UsageError(f"None of the {len(batch.paths)} files is a history; check one alone to see why.")

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..backends.capabilities import FOREIGN, SSH, can
-from ..ci import context
-from ..ci.campaigns import is_plan, needs_of_plan
-from ..ci.jobs import NIGHT_SECONDS, CampaignJob, Job, Tested, from_here
-from ..ci.needs import Needs, installed_from, needs_of, needs_of_all, refusal, search_options
-from ..ci.render import SERVICES
+from ..campaign.ci import context
+from ..campaign.ci.campaigns import is_plan, needs_of_plan
+from ..campaign.ci.jobs import NIGHT_SECONDS, CampaignJob, Job, Tested, from_here
+from ..campaign.ci.needs import Needs, installed_from, needs_of, needs_of_all, refusal, search_options
+from ..campaign.ci.render import SERVICES
 from ..errors import UsageError
 from ..plugins import registry
 from ..servers.endpoints import refuse_secrets

@@ -13,15 +13,15 @@ from splitbrain.checkers.values import listed
 
 from ..errors import UNKNOWN, VALID, UndecidedError, UsageError
 from ..plugins import registry
-from ..running import leftovers
-from ..running.cleaning import Removal, remove_data, remove_leftovers
-from ..running.commands import Shell, failure_of
-from ..running.settings import endpoints_of, pinned
-from ..running.undo import UndoRecord, undo_records
-from ..running.urls import endpoints_in
 from ..servers.adapter import Servers
 from ..servers.endpoints import remember_secrets, scrubber
 from ..servers.hazards import hazards_in
+from ..servers.running import leftovers
+from ..servers.running.cleaning import Removal, remove_data, remove_leftovers
+from ..servers.running.commands import Shell, failure_of
+from ..servers.running.settings import endpoints_of, pinned
+from ..servers.running.undo import UndoRecord, undo_records
+from ..servers.running.urls import endpoints_in
 from ..sql.leftovers import drop_tables_of
 from ..support.server_settings import ACCEPT, AT
 from .options import accept_option, emit, json_option, leftover_option, refuse_options

@@ -32,9 +32,9 @@ def convert(file: Path, out: Path, **options: Any) -> int:
     """
     from ..analysis.asking_by_file import question_with_file
     from ..analysis.converting import question_before_converting, what_is_left_out, why_edn_would_differ
-    from ..report.documents.verdict import Conclusion
     from ..report.text import terminal_width
     from ..report.verdict import headline
+    from ..store.stored_verdict import Conclusion
 
     form = FORMS.get(out.suffix)
     if form is None:

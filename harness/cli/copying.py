@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from importlib import import_module
 from importlib.util import resolve_name
 from pathlib import Path
 from typing import NamedTuple
@@ -36,7 +35,7 @@ def copy_of(system: str, folder: Path) -> Copy:
         )
     original = registry.find("systems", name).value
     package = ".".join(original.__module__.split(".")[:3])
-    root = Path(str(import_module(package).__file__)).parent
+    root = Path(str(registry.installed(package).__file__)).parent
     definition = Path(*original.__module__.split(".")[3:]).with_suffix(".py")
     texts = {}
     for file in sorted(each.relative_to(root) for each in root.rglob("*") if each.suffix in SUFFIXES):
@@ -46,7 +45,7 @@ def copy_of(system: str, folder: Path) -> Copy:
         if file == definition:
             text = text.replace(f'name = "{name}"', f'name = "{folder.name}"')
         texts[folder / file] = text
-    is_exported = getattr(import_module(package), original.__name__, None) is original
+    is_exported = getattr(registry.installed(package), original.__name__, None) is original
     place = folder if is_exported else folder / definition
     return Copy(texts, f"{'' if folder.is_absolute() else './'}{place}:{original.__name__}")
 

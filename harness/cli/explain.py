@@ -9,13 +9,13 @@ import click
 
 from ..analysis.options import CheckOptions
 from ..errors import VALID, UsageError
-from ..replay.detect import is_replay_file
 from ..report.output_files import Files, with_context
+from ..search.replay.detect import is_replay_file
 from ..store.directory import RunDirectory, is_run, without_latest
 from .check import answer
 from .check_options import check_options, file_options
 from .help import OptionsByTopic
-from .options import PATH, Duration, emit, json_option
+from .options import PATH, Duration, console, emit, json_option
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -93,11 +93,11 @@ def explain(
     asked = CheckOptions(**options)
     run = without_latest(file)
     if is_run(run) and asked == CheckOptions() and not (certificate or witness or dot):
+        from ..commands.which_code import say_which_code
         from ..judging.judge import verdict_if_current
-        from .which_code import say_which_code
 
         if (verdict := verdict_if_current(RunDirectory(run))) is not None:
-            say_which_code(run, as_it_was=True)
+            say_which_code(run, console(), as_it_was=True)
             emit(show(verdict))
             return verdict.exit_code
     return answer(file, asked, Files(certificate, witness, dot), show, json_output=json_output)

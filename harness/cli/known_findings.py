@@ -11,21 +11,21 @@ import click
 from msgspec.json import decode
 
 from ..errors import UsageError
-from ..findings.catalog import findings
-from ..findings.configuration import in_words
-from ..findings.grouping import Grouping
-from ..findings.lookup import find, runs_of
-from ..findings.marks import Remark
-from ..findings.outages import scope_of_outages
-from ..findings.scope import ANY, Scope, Settings
+from ..store.findings.catalog import findings
+from ..store.findings.configuration import in_words
+from ..store.findings.grouping import Grouping
+from ..store.findings.lookup import find, runs_of
+from ..store.findings.marks import Remark
+from ..store.findings.outages import scope_of_outages
+from ..store.findings.scope import ANY, Scope, Settings
 from .runs import open_index
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-    from ..findings.catalog import Finding
-    from ..findings.known import Marks
+    from ..store.findings.catalog import Finding
+    from ..store.findings.known import Marks
 
 DEFAULT = "default"
 """Stands for the default settings in `findings known --setting`."""

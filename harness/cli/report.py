@@ -11,6 +11,7 @@ from splitbrain.histories import HistoryError
 from splitbrain.histories.directories import holds_history
 
 from ..analysis.options import CheckOptions
+from ..commands.which_code import say_which_code
 from ..errors import USAGE, VALID, UsageError
 from ..plugins.allowed_code import CODE
 from ..report.history_report import write_history_report
@@ -20,8 +21,7 @@ from ..store.directory import RunDirectory
 from ..store.recognise import is_run
 from .check_options import check_options
 from .help import OptionsByTopic
-from .options import PATH, emit
-from .which_code import say_which_code
+from .options import PATH, console, emit
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -71,7 +71,7 @@ def report(
         raise UsageError("--kind is for --issue; the page shows every violation.")
     code = VALID
     for run in runs:
-        say_which_code(run, as_it_was=True)
+        say_which_code(run, console(), as_it_was=True)
         try:
             is_history = not is_run(run) and (run.is_file() or (run.is_dir() and holds_history(run)))
             path, verdict = (

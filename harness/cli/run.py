@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -13,6 +12,7 @@ from .help import OptionsByTopic, option
 from .options import (
     POSITIVE,
     completing,
+    console,
     emit,
     is_verbose,
     json_option,
@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ..backends.hosts.inventory import NamedHost
-    from ..faults.nemesis import Nemesis
-    from ..runner.interpreter import Interpreter
     from ..runner.prepare import Prepared
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
@@ -114,7 +112,7 @@ def run(
         asked = replace(asked, seed=prepared.spec.seed + 1)
     if runs == 1:
         if verdicts[0].valid is False:
-            from ..conclusion.stored import record_doubt
+            from ..judging.conclusion.stored import record_doubt
 
             record_doubt(store, verdicts[0])
         return verdicts[0].exit_code
@@ -123,10 +121,10 @@ def run(
 
 def _is_known(verdict: Verdict, prepared: Prepared, store: Path) -> bool:
     """Return whether a run has failed only for findings that are marked as known."""
-    from ..findings.known import Marks
+    from ..store.findings.known import Marks
 
     marks = Marks.of_store(store)
-    violations = verdict.to_json()["violations"]
+    violations = [violation.to_json() for violation in verdict.violations]
     findings = marks.findings_in(
         prepared.resolved.system.name, violations, prepared.spec.faults, prepared.configuration
     )
@@ -139,15 +137,15 @@ def _conclude(verdicts: list[Verdict], store: Path, *, json_output: bool) -> int
     The result is printed if there were several runs. With `--json` it is not, so that each line of the output
     remains one run.
     """
-    from ..conclusion.stored import record_conclusion
-    from ..conclusion.summary import conclude_series
+    from ..judging.conclusion.stored import record_conclusion
+    from ..judging.conclusion.summary import ManyRuns, conclude_series
     from ..report.text import terminal_width
     from ..report.verdict import headline
 
     summary = conclude_series(verdicts)
-    record_conclusion(store, summary.to_json())
+    record_conclusion(store, summary.stated(ManyRuns))
     if len(verdicts) > 1 and not json_output:
-        emit("\n".join(["", *headline(summary.to_json(), terminal_width())]))
+        emit("\n".join(["", *headline(summary.stated(ManyRuns), terminal_width())]))
     return summary.exit_code
 
 
@@ -171,7 +169,9 @@ def show_run(
     prepared: Prepared, store: Path, *, json_output: bool, fail_fast: bool = False
 ) -> tuple[Verdict, RunDirectory]:
     """Execute a prepared run, print its progress and verdict; return its verdict and directory."""
-    verdict, directory = run_with_progress(prepared, store, fail_fast=fail_fast)
+    from ..commands.run import run_with_progress
+
+    verdict, directory = run_with_progress(prepared, store, console(), fail_fast=fail_fast)
     show_verdict(verdict.to_json(), json_output=json_output)
     return verdict, directory
 
@@ -180,48 +180,11 @@ def show_verdict(document: dict[str, Any], *, json_output: bool) -> None:
     """Print a verdict, given in its JSON form."""
     from ..report.tested import without_known_values
     from ..report.verdict import render_verdict
+    from ..store.stored_verdict import StoredVerdict
+    from ..support.documents import typed
 
     if json_output:
         emit(json.dumps(document, default=str))
     else:
-        emit(
-            render_verdict(document if is_verbose() else without_known_values(document), verbose=is_verbose())
-        )
-
-
-def run_with_progress(
-    prepared: Prepared, store: Path, *, fail_fast: bool = False
-) -> tuple[Verdict, RunDirectory]:
-    """Execute a prepared run and print its progress; return its verdict and directory."""
-    from ..api import describe, execute_run
-    from ..backends.capabilities import is_simulated
-    from ..backends.netns.network import become_root
-    from ..report.progress import LiveLine
-    from .which_code import say_if_no_revision
-
-    # Either may start the command again, so they come before its first line of output.
-    become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
-    if is_simulated(prepared.spec.on):
-        from ..simulation.programs import check_simulable_programs
-
-        check_simulable_programs(prepared.resolved.system, prepared.spec.settings)
-    click.echo(describe(prepared), err=True)
-    say_if_no_revision(prepared.resolved.system)
-    plan = prepared.spec.plan
-    duration = plan.duration + plan.recovery
-
-    with LiveLine() as live:
-
-        def watch(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-            live.update(
-                elapsed=(now - interpreter.skipped) / 1e9,
-                skipped=interpreter.skipped / 1e9,
-                duration=duration,
-                ok=interpreter.ok,
-                fail=interpreter.fail,
-                info=interpreter.info,
-                faults=nemesis.status.active,
-                phase="" if phase == "main" else phase,
-            )
-
-        return execute_run(prepared, store, watch, fail_fast=fail_fast, say=partial(click.echo, err=True))
+        verdict = typed(StoredVerdict, document)
+        emit(render_verdict(verdict if is_verbose() else without_known_values(verdict), verbose=is_verbose()))

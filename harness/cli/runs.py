@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ..errors import UsageError
-from ..findings.catalog import findings
-from ..findings.index import VERDICTS, Index, Query
-from ..findings.lookup import runs_of
 from ..report import runs as report
 from ..report.runs import describe, differences
 from ..report.stored_story import read_story
 from ..report.text import plural, render_table
 from ..store.directory import RunDirectory, is_run
+from ..store.findings.catalog import findings
+from ..store.findings.index import VERDICTS, Index, Query
+from ..store.findings.lookup import runs_of
 from ..store.ignoring import is_store
 from ..support.durations import seconds_in
 from .options import COUNT, PATH, ListingGroup, all_of, emit, json_option, refuse_options, store_option
@@ -167,7 +167,7 @@ def compare(one: Path, other: Path, *, json_output: bool) -> None:
         if not is_run(path):
             raise UsageError(f"{path} is not a run directory: it has no run.json.")
         directory = RunDirectory(path)
-        described.append(describe(directory.read("run.json"), directory.read("verdict.json")))
+        described.append(describe(directory.read("run.json"), directory.read_verdict()))
     found = differences(*described)
     if json_output:
         released = {"failed sanity checks": "gates that failed"}
@@ -202,7 +202,7 @@ def restore(store: Path) -> None:
     The jobs of `splitbrain ci` do that. The exit code is 2 if no store can be had, unless this is the first
     night.
     """
-    from ..ci.restore import restore as restore_store
+    from ..campaign.ci.restore import restore as restore_store
 
     emit(f"{store} is there, so nothing was restored." if store.exists() else restore_store(store))
 

@@ -31,6 +31,8 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.isolation.evidence import described
 from splitbrain.checkers.values import listed
 
+from ..support.typed_json import to_json
+
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
@@ -67,7 +69,7 @@ def context_of(
     fault_entries += [_describe_crash(point, time) for point, time in crashes]
     context: dict[str, Any] = {}
     if violations and mishaps:
-        context["mishaps"] = mishaps.to_json()
+        context["mishaps"] = to_json(mishaps)
     if violations and size:
         context["size"] = size
     context["faults"] = sorted(fault_entries, key=lambda fault: fault["began"])

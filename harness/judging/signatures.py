@@ -32,9 +32,9 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import CheckResult, Violation
 
-from ..findings.crashes import cause_of
-from ..findings.fingerprint import nearest
-from ..findings.shapes import SIGNATURE, blamed_in, grouped_shape
+from ..store.findings.crashes import cause_of
+from ..store.findings.fingerprint import nearest
+from ..store.findings.shapes import SIGNATURE, blamed_in, grouped_shape
 from ..support.log_lines import WORD
 from .context import injection_times
 

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import freeze
 
-from ..findings.titles import READS
+from ..store.findings.titles import READS
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator

@@ -26,7 +26,7 @@ from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING, Any
 
-from ..findings.titles import (
+from ..store.findings.titles import (
     LOST_WRITE,
     MISSED_WRITE,
     READS,

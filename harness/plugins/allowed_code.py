@@ -325,17 +325,27 @@ def _ignore_compiled_files() -> None:
 _GUARD: ContextVar[Guard | None] = ContextVar("_GUARD", default=None)
 
 
-@contextlib.contextmanager
-def guard(arguments: Sequence[str]) -> Iterator[None]:
+def guard(arguments: Sequence[str]) -> contextlib.AbstractContextManager[None]:
     """During the block, refuse to load code that the user has not allowed.
 
     `arguments` are those of the command line. Code that they name is allowed.
     """
-    found = Guard(
-        _references(arguments),
-        names_system=bool(arguments) and arguments[0] in NAME_SYSTEMS,
-        builds=_builds(arguments),
-    )
+    names_system = bool(arguments) and arguments[0] in NAME_SYSTEMS
+    return _guarded(Guard(_references(arguments), names_system=names_system, builds=_builds(arguments)))
+
+
+def guard_of_test(names: Sequence[str]) -> contextlib.AbstractContextManager[None]:
+    """Guard a child process that runs a user's test, which has these `names` of systems, faults and so on."""
+    return _guarded(Guard(_references(names), names_system=True))
+
+
+def guard_of_stored_run(urls: Iterable[str] = ()) -> contextlib.AbstractContextManager[None]:
+    """Guard a child process that repeats a stored run, which may contact the running systems at `urls`."""
+    return _guarded(Guard((), builds=urls))
+
+
+@contextlib.contextmanager
+def _guarded(found: Guard) -> Iterator[None]:
     token = _GUARD.set(found)
     compiled = sys.pycache_prefix
     try:

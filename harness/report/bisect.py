@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-    from ..diagnosis.bisect.search import Answer
+    from ..search.diagnosis.bisect.search import Answer
 
 MAX_SUSPECTS = 5
 """Number of commits listed when none is likely enough to be named."""

@@ -19,17 +19,10 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ..findings.scope import WITH, WITHOUT
+from msgspec import UNSET
+
+from ..store.findings.scope import WITH, WITHOUT
 from .code_changes import changes_file
-from .documents import Json, typed
-from .documents.campaign import (
-    CampaignSummary,
-    CountedTest,
-    DescribedTest,
-    Outline,
-    RunsUnderFault,
-    SummarisedFinding,
-)
 from .explore import extent_in_words
 from .junit import JunitCase, Suite, render_suites
 from .progress import LiveLine
@@ -39,6 +32,15 @@ from .verdict import command_line, headline, joined
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
+
+    from .campaign_summary import (
+        CampaignSummary,
+        CountedTest,
+        DescribedTest,
+        Outline,
+        RunsUnderFault,
+        SummarisedFinding,
+    )
 
 MAX_FINDINGS, MAX_BRIEF_FINDINGS = 10, 3
 """Findings in the text, with and without `verbose`. The others are counted, and the page has them all."""
@@ -81,7 +83,7 @@ def duration(seconds: float) -> str:
 
 
 def render_campaign(
-    summary: CampaignSummary | Json,
+    summary: CampaignSummary,
     *,
     width: int | None = None,
     verbose: bool = False,
@@ -91,7 +93,6 @@ def render_campaign(
 
     `verbose` adds the expected findings, the bounds that were kept, and the runs of each test and fault.
     """
-    summary = typed(CampaignSummary, summary)
     width = terminal_width() if width is None else width
     failing = [finding for finding in summary.findings if finding.is_failing and (verbose or finding.wanting)]
     shown = failing[: MAX_FINDINGS if verbose else MAX_BRIEF_FINDINGS]
@@ -105,7 +106,7 @@ def render_campaign(
     tested: list[str] = []
     for sentence in _limits(summary, verbose=verbose):
         tested += wrap(sentence, width - len(GAP), rest=GAP)
-    head = headline(summary, width, colour=colour)
+    head = headline(summary.conclusion, width, colour=colour)
     sections = [head, _verdicts(summary.tests, width, verbose=verbose), *evidence, tested]
     if verbose:
         rows = [_table_row(test) for test in [*summary.tests, *summary.canaries]]
@@ -122,10 +123,10 @@ def _verdicts(tests: Sequence[CountedTest], width: int, *, verbose: bool) -> lis
         line
         for test in listed
         for line in wrap(
-            f"{what(test)}: {runs_in_words(test)}", width, f"{GAP}{test.verdict.upper():<7}{GAP}"
+            f"{what(test)}: {runs_in_words(test)}", width, f"{GAP}{str(test.verdict).upper():<7}{GAP}"
         )
     ]
-    if rest := Counter(test.verdict.upper() for test in ordered[len(listed) :]):
+    if rest := Counter(str(test.verdict).upper() for test in ordered[len(listed) :]):
         counted = ", ".join(f"{count:,} {verdict}" for verdict, count in rest.items())
         lines.append(f"{GAP}The report has {plural(rest.total(), 'more test')}: {counted}.")
     return lines
@@ -224,7 +225,7 @@ def left_out(summary: CampaignSummary) -> Iterator[str]:
 def looked(tests: Sequence[CountedTest]) -> Iterator[tuple[str, str]]:
     """Yield each simulated test that found nothing, as its description and what its search covered."""
     for test in tests:
-        if test.extent is not None and not test.invalid:
+        if test.extent is not UNSET and not test.invalid:
             few = f" It had {test.too_few}." if test.too_few else ""
             yield what(test), extent_in_words(test.extent) + few
 
@@ -260,14 +261,13 @@ def covered(coverage: Sequence[RunsUnderFault]) -> tuple[list[str], list[dict[st
     return faults, [dict.fromkeys(faults, "") | row for row in rows.values()]
 
 
-def render_campaign_junit(summary: CampaignSummary | Json) -> str:
+def render_campaign_junit(summary: CampaignSummary) -> str:
     """Return a test case for each test, canary, finding and bound, and the coverage as properties.
 
     Unexpected findings are failures, as are the tests that showed them. Expected ones are skipped, and doubts
     are errors. CI follows a case by
     its name and that of its suite, so neither has a time, a count or a seed in it.
     """
-    summary = typed(CampaignSummary, summary)
     cases = [*_test_cases(summary), *map(_finding_case, summary.findings), *_soundness_cases(summary)]
     properties: list[tuple[str, object]] = [("campaign", summary.campaign)]
     for counted in summary.coverage:
@@ -306,8 +306,8 @@ def _finding_case(finding: SummarisedFinding) -> JunitCase:
 def _test_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
     """Yield a JUnit test case for each test, canary and performance bound of a campaign."""
     for test in summary.tests:
-        outcome = {"invalid": "failure", "unknown": "error"}.get(test.verdict, _PASSED)
-        yield JunitCase("tests", what(test), outcome, f"{runs_in_words(test)}. {test.reason}")
+        outcome = {"invalid": "failure", "unknown": "error"}.get(test.verdict or "", _PASSED)
+        yield JunitCase("tests", what(test), outcome, f"{runs_in_words(test)}. {test.reason or ''}")
     for canary in summary.canaries:
         outcome = _PASSED if canary.convicted else "failure"
         message = "The bug that was planted to test the campaign was not detected."
@@ -335,8 +335,8 @@ def what(test: DescribedTest) -> str:
     under = "" if faults is None else f" under {', '.join(faults) or 'no faults'}"
     bugs = f" with {' and '.join(test.bugs)}" if test.bugs else ""
     workload = f", {test.workload}" if test.workload else ""
-    canary = "canary: " if test.convicted is not None else ""
-    chosen = (*test.settings, *test.workload_options)
+    canary = "canary: " if test.convicted is not UNSET else ""
+    chosen = (*test.settings, *(test.workload_options or ()))
     settings = f" ({', '.join(chosen)})" if chosen else ""
     return f"{canary}{test.system}{settings}{bugs} on {test.on}{workload}{under}"
 
@@ -359,9 +359,8 @@ def _finding(finding: SummarisedFinding, width: int, *, with_story: bool) -> lis
     return [*lines, f"    {printable(finding.command)}"]
 
 
-def render_dry_run(dry_run: Outline | Json) -> str:
+def render_dry_run(dry_run: Outline) -> str:
     """Return what a campaign would do."""
-    dry_run = typed(Outline, dry_run)
     width = terminal_width()
     rows = [
         {

@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import quote
 
-from ..findings.states import OPEN_STATES
+from ..store.findings.states import OPEN_STATES
+from ..support.documents import Json, typed
 from .campaign import (
     about_undone,
     covered,
@@ -24,8 +25,7 @@ from .campaign import (
     what,
     worst_first,
 )
-from .documents import Json, typed
-from .documents.campaign import CampaignSummary, SummarisedFinding
+from .campaign_summary import CampaignSummary, SummarisedFinding
 from .pages import render
 from .verdict import WORDS
 

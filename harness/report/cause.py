@@ -16,9 +16,9 @@ from .cause_events import Decision, decisions
 from .text import DEFAULT_WIDTH, plural, printable, wrap
 
 if TYPE_CHECKING:
-    from ..diagnosis.cause.curves import Curve
-    from ..diagnosis.cause.futures import Continuation
-    from ..diagnosis.cause.search import Cause
+    from ..search.diagnosis.cause.curves import Curve
+    from ..search.diagnosis.cause.futures import Continuation
+    from ..search.diagnosis.cause.search import Cause
 
 CONTINUATIONS: dict[Continuation, str] = {
     "same": "faults continue",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..diagnosis.cause.search import STEPS, Cause
+from ..search.diagnosis.cause.search import STEPS, Cause
 from .narrative.events import Message, RunEvents, ToldOperation, read_events
 from .narrative.faults_and_notes import STARTED, describe_node_event, incident_sentences, telling_notes
 from .narrative.operations import asked, name
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ..backends.sim.trace import TraceEntry
-    from ..diagnosis.cause.futures import Continuation
+    from ..search.diagnosis.cause.futures import Continuation
 
 MAX_EVENTS_PER_POINT = 3
 """Maximum events described for one turning point."""

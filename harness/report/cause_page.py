@@ -15,8 +15,8 @@ from .svg import badge, element, figure, group, line, text
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..diagnosis.cause.curves import Curve
-    from ..diagnosis.cause.search import Cause
+    from ..search.diagnosis.cause.curves import Curve
+    from ..search.diagnosis.cause.search import Cause
 
 WIDTH, HEIGHT = 900.0, 96.0
 """Pixels of one curve."""

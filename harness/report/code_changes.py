@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..findings.nights import last_onset
+from ..store.findings.nights import last_onset
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from ..findings.catalog import Finding
+    from ..store.findings.catalog import Finding
 
 
 def changes_file(campaign: Path, system: str) -> Path:

@@ -8,8 +8,8 @@ from __future__ import annotations
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
-from .documents import Json, typed
-from .documents.searches import RuleCoverage
+from ..simulation.coverage import RuleCoverage
+from ..support.documents import Json, typed
 from .text import plural, terminal_width, wrap
 
 if TYPE_CHECKING:

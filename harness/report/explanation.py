@@ -14,10 +14,10 @@ from splitbrain.checkers.verifier.isolation.executions import MODEL as PREDICATE
 from splitbrain.checkers.verifier.models import MODELS
 from splitbrain.checkers.verifier.workloads.check import WORKLOADS
 
+from ..store.evidence import StoredViolation
+from ..store.stored_verdict import StoredVerdict
+from ..support.documents import Json, typed
 from ..verdict import Cause
-from .documents import Json, typed
-from .documents.evidence import StoredViolation
-from .documents.verdict import StoredVerdict
 from .story.build import story_of
 from .text import GAP, as_json, plural, printable, shorten, terminal_width, wrap
 from .verdict import every_violation, headline, indented, joined, limits, what_was_tested

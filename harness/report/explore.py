@@ -8,7 +8,7 @@ There are two kinds of search in simulation:
     render_crashes    one scenario, with a crash at each of its points in turn
 
 The evidence of a failure is its witness, the few operations or events that contradict each other. A milestone
-is an event that a good search should reach. `typed` turns a verdict's JSON into its class.
+is an event that a good search should reach.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ..findings.titles import title_of
+from ..search.extent import Reached
 from ..search.verdict import article
+from ..store.findings.titles import title_of
+from ..store.stored_verdict import StoredVerdict
+from ..support.documents import Json, typed
 from .coverage import render_coverage
-from .documents import Json, typed
-from .documents.searches import CrashSearch, Extent, SimulatedSearch, Undecided
-from .documents.verdict import StoredVerdict
 from .progress import LOG_LINE_SECONDS, LiveLine
 from .tested import not_tested_in_words
 from .text import GAP, plural, render_table, terminal_width, wrap
@@ -31,7 +31,8 @@ from .verdict import command_line, headline, indented, joined, with_witness
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from .documents.evidence import StoredViolation
+    from ..search.results import CrashVerdict, SimulatedVerdict, UndecidedRuns
+    from ..store.evidence import StoredViolation
 
 MAX_SEEDS_NAMED = 8
 MAX_POINTS_NAMED = 5
@@ -63,8 +64,8 @@ class ExplorationLine(LiveLine):
 
 
 def render_campaign(
-    verdict: SimulatedSearch | Json,
-    first: StoredVerdict | Json | None = None,
+    verdict: SimulatedVerdict,
+    first: StoredVerdict | None = None,
     *,
     table: bool = False,
     verbose: bool = False,
@@ -74,7 +75,6 @@ def render_campaign(
     `first` is the verdict of its first failing run, whose witness is shown. `verbose` adds which expected
     events and protocol rules the runs reached, and `table` adds how often each rule ran under each fault.
     """
-    verdict = typed(SimulatedSearch, verdict)
     width = terminal_width()
     head = headline(verdict, width)
     inner = width - len(GAP)
@@ -110,17 +110,16 @@ def render_campaign(
     return with_found(head, worst, first, [[*found, *limits], coverage, _commands(worst.file)], width)
 
 
-def _limits_of_a_pass(verdict: SimulatedSearch, width: int) -> list[str]:
+def _limits_of_a_pass(verdict: SimulatedVerdict, width: int) -> list[str]:
     sentences = filter(None, (not_tested_in_words(verdict.not_tested), verdict.longest_outage))
     return [line for sentence in sentences for line in wrap(sentence, width)]
 
 
-def render_crashes(verdict: CrashSearch | Json, first: StoredVerdict | Json | None = None) -> str:
+def render_crashes(verdict: CrashVerdict, first: StoredVerdict | None = None) -> str:
     """Return as text the verdict of a search that tries a crash at each point of a scenario.
 
     `first` is the verdict of its first failing run, whose witness is shown.
     """
-    verdict = typed(CrashSearch, verdict)
     width = terminal_width()
     head = headline(verdict, width)
     points_in_all = plural(verdict.points, "crash point")
@@ -130,7 +129,7 @@ def render_crashes(verdict: CrashSearch | Json, first: StoredVerdict | Json | No
     rows = [
         {
             "node": violation.crash.node,
-            "right after": f"{violation.crash.after} {violation.crash.ordinal}",
+            "right after": f"{violation.crash.label} {violation.crash.ordinal}",
             "by": "power cut" if violation.crash.power else "kill",
             "violation": violation.kind,
         }
@@ -147,7 +146,7 @@ def render_crashes(verdict: CrashSearch | Json, first: StoredVerdict | Json | No
 def with_found(
     head: Sequence[str],
     found: StoredViolation,
-    run: StoredVerdict | Json | None,
+    run: StoredVerdict | None,
     rest: Sequence[Sequence[str]],
     width: int,
 ) -> str:
@@ -156,7 +155,7 @@ def with_found(
     `run` is the verdict of a failing run. If it has a violation of the same kind, that violation is shown
     instead, with its witness.
     """
-    run = typed(StoredVerdict, run or {})
+    run = run or StoredVerdict()
     of_its_kind = (violation for violation in run.violations if violation.kind == found.kind)
     return with_witness(head, next(of_its_kind, found), run.context, rest, width, title=run.title)
 
@@ -172,7 +171,7 @@ def _commands(file: str | None) -> list[str]:
     ]
 
 
-def _describe_search(verdict: SimulatedSearch, width: int) -> list[str]:
+def _describe_search(verdict: SimulatedVerdict, width: int) -> list[str]:
     seconds = verdict.virtual_hours * 3600
     simulated = f"{seconds / 3600:,.1f} hours" if seconds >= 3600 else f"{seconds:,.0f} s"
     runs, first = verdict.runs, verdict.first_seed
@@ -193,9 +192,9 @@ def _seeds(seeds: Sequence[int], count: int = 0) -> str:
     return f"{'seed' if len(seeds) == 1 else 'seeds'} {named}{f' and {more:,} more' if more else ''}"
 
 
-def extent_in_words(extent: Extent | Json) -> str:
+def extent_in_words(extent: Reached | Json) -> str:
     """Describe the coverage of a search without violations: cluster sizes, states and unused faults."""
-    extent = typed(Extent, extent)
+    extent = typed(Reached, extent)
     sizes = ", ".join(
         f"{plural(count, 'run')} with {plural(int(nodes), 'node')}" for nodes, count in extent.nodes.items()
     )
@@ -206,7 +205,7 @@ def extent_in_words(extent: Extent | Json) -> str:
     return f"{sizes}. {_states(extent)}{left_out}"
 
 
-def _states(extent: Extent) -> str:
+def _states(extent: Reached) -> str:
     if extent.states <= 1:
         return (
             "The search can't measure its coverage, since the nodes report too few events. If they are "
@@ -221,7 +220,7 @@ def _states(extent: Extent) -> str:
     )
 
 
-def _describe_undecided(undecided: Undecided, width: int) -> list[str]:
+def _describe_undecided(undecided: UndecidedRuns, width: int) -> list[str]:
     """Name the runs without a verdict, with the commonest reason."""
     if not undecided.runs:
         return []
@@ -231,7 +230,7 @@ def _describe_undecided(undecided: Undecided, width: int) -> list[str]:
     return wrap(f"{plural(undecided.runs, 'run')} had no verdict ({seeds}): {commonest}", width)
 
 
-def _milestones(verdict: SimulatedSearch, width: int, *, verbose: bool) -> list[str]:
+def _milestones(verdict: SimulatedVerdict, width: int, *, verbose: bool) -> list[str]:
     """Return lines that name the expected events (milestones) which no run of a search has reached.
 
     An event is left out if the verdict's reason names it already. `verbose` adds how many runs reached each

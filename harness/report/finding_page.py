@@ -8,11 +8,9 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from ..errors import UsageError
-from ..findings.states import CLOSED, OPEN_STATES, Sighting
 from ..store.directory import RunDirectory
+from ..store.findings.states import CLOSED, OPEN_STATES, Sighting
 from .code_changes import changes_before, read_changes
-from .documents import typed
-from .documents.verdict import StoredVerdict
 from .findings import (
     allowing_code_of,
     bisect_command,
@@ -32,8 +30,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from ..findings.catalog import Finding
-    from ..findings.nights import Night
+    from ..store.findings.catalog import Finding
+    from ..store.findings.nights import Night
 
 MAX_CHANGED_LINES = 400
 
@@ -76,7 +74,7 @@ def folder_in_store(store: Path, finding: Finding) -> Path | None:
 
 def _witness(run: Path, kind: str) -> Section | None:
     with suppress(UsageError):  # the rest of the page is still of use
-        verdict = typed(StoredVerdict, RunDirectory(run).read("verdict.json"))
+        verdict = RunDirectory(run).read_verdict()
         for violation in verdict.violations:
             if violation.kind == kind:
                 return section_of(violation, verdict.context, "v1")

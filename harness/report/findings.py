@@ -11,18 +11,19 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ..errors import UsageError
-from ..findings.configuration import in_words
-from ..findings.nights import Night, last_gone
-from ..findings.replay_runs import run_of_replay
-from ..findings.states import CLOSED, OPEN_STATES, STATES, Sighting
-from ..findings.titles import capitalized
 from ..plugins.allowed_code import CODE, allowing
 from ..store.directory import RunDirectory
+from ..store.findings.configuration import in_words
+from ..store.findings.nights import Night, last_gone
+from ..store.findings.replay_runs import run_of_replay
+from ..store.findings.states import CLOSED, OPEN_STATES, STATES, Sighting
+from ..store.findings.titles import capitalized
 from ..store.recognise import shrunk_runs
 from ..support.server_settings import AT
 from ..support.typed_json import to_json
 from ..verdict import kind_in_words
 from .code_changes import changes_before, read_changes
+from .described_finding import DescribedFinding, SeenAt
 from .stored_story import read_story
 from .text import number, plural, printable, terminal_width, wrap
 from .verdict import command_line, joined
@@ -30,7 +31,7 @@ from .verdict import command_line, joined
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ..findings.catalog import Finding
+    from ..store.findings.catalog import Finding
 
 
 HEADING = "Failed runs that look alike are one finding. Under its title are its ID and its state."
@@ -271,19 +272,31 @@ def changes_in_words(store: Path, finding: Finding) -> list[str]:
     ]
 
 
-def as_document(finding: Finding) -> dict[str, Any]:
-    """Return a finding as JSON."""
-    plain = ("id", "system", "kind", "shape", "sentence", "state", "runs", "of", "repeated", "command")
-    return {name: getattr(finding, name) for name in plain} | {
-        "title": finding.title,
-        "remark": to_json(finding.remark),
-        "per_1000": round(finding.per_1000, 3),
-        "first": finding.first._asdict(),
-        "last": finding.last._asdict(),
-        "bugs": list(finding.bugs),
-        "settings": [{**under._asdict(), "settings": list(under.settings)} for under in finding.under],
-        "also": list(finding.also),
-        "replay": str(finding.replay),
-        "simulated": finding.is_simulated,
-        "nights": to_json(finding.nights),
-    }
+def describe_finding(finding: Finding) -> DescribedFinding:
+    """Return a finding as `findings --json` prints it."""
+    plain = (
+        "id",
+        "system",
+        "kind",
+        "shape",
+        "sentence",
+        "state",
+        "runs",
+        "of",
+        "repeated",
+        "command",
+        "title",
+    )
+    return DescribedFinding(
+        **{name: getattr(finding, name) for name in plain},
+        remark=to_json(finding.remark),
+        per_1000=round(finding.per_1000, 3),
+        first=SeenAt(**finding.first._asdict()),
+        last=SeenAt(**finding.last._asdict()),
+        bugs=tuple(finding.bugs),
+        settings=tuple(under._asdict() for under in finding.under),
+        also=tuple(finding.also),
+        replay=str(finding.replay),
+        simulated=finding.is_simulated,
+        nights=tuple(finding.nights),
+    )

@@ -19,7 +19,7 @@ from splitbrain.histories.clock import SECOND, has_ticks, origin_of
 from splitbrain.histories.history import LAST, NEVER, NO_TIME, STATUSES
 from splitbrain.histories.nemesis import faults_of
 
-from .documents.evidence import ShownOperation
+from ..store.evidence import ShownOperation
 from .text import as_json, clock, printable, shorten
 from .witness.labels import label_of
 

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from xml.etree import ElementTree as ET
 
 from ..errors import UsageError
-from ..findings.fingerprint import title_of_run
-from ..findings.titles import capitalized
 from ..store.directory import RunDirectory
+from ..store.findings.fingerprint import title_of_run
+from ..store.findings.titles import capitalized
+from ..store.stored_verdict import ReportedVerdict
+from ..support.documents import Json, typed
 from ..support.kept_secrets import known_secrets
-from .documents import Json, typed
-from .documents.verdict import ReportedVerdict
 from .text import printable
 
 if TYPE_CHECKING:
@@ -89,21 +89,21 @@ def render_junit(verdicts: Sequence[Json]) -> str:
     return render_suites(
         Suite(
             "splitbrain",
-            [_of_verdict(typed(ReportedVerdict, verdict), verdict.get("context")) for verdict in verdicts],
+            [_of_verdict(typed(ReportedVerdict, verdict)) for verdict in verdicts],
         )
     )
 
 
-def _of_verdict(verdict: ReportedVerdict, context: object) -> JunitCase:
+def _of_verdict(verdict: ReportedVerdict) -> JunitCase:
     path = Path(str(verdict.file or verdict.run or f"explore/{verdict.system}"))
     outcome = "" if verdict.valid is True else "failure" if verdict.valid is False else "error"
     if not outcome and not all(bound.held for bound in verdict.requirements):
         outcome = "failure"
     details = [str(each.summary) for each in verdict.violations]
-    if verdict.violations and isinstance(context, dict) and context.get("faults"):
+    if verdict.violations and verdict.context.faults:
         from .witness.view import witness_of
 
-        details[1:1] = filter(None, [witness_of(verdict.violations[0], context).where])
+        details[1:1] = filter(None, [witness_of(verdict.violations[0], verdict.context).where])
     name = path.name
     if verdict.run and (tested := _what_ran(Path(verdict.run))):
         name = tested

@@ -16,8 +16,8 @@ from splitbrain.systems.contract import SECOND
 
 from ..errors import UsageError
 from ..judging.context import entries_at
-from .documents import Json, typed
-from .documents.verdict import KeyHistory
+from ..store.stored_verdict import KeyHistory
+from ..support.documents import Json, typed
 from .text import as_json, clock, plural, printable
 from .witness.labels import label_of
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.values import show_duration
 from splitbrain.histories.clock import SECOND
 
+from ..support.documents import Document
 from ..support.typed_json import from_json
-from .documents import Document
 from .svg import MONOSPACE_PIXELS, element, figure, line, rect, text
 
 if TYPE_CHECKING:

@@ -14,6 +14,8 @@ from .verdict import WORDS, coloured
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ..verdict import Verdict
+
 COLUMNS = {"valid": VALID, "invalid": INVALID, "unknown": UNKNOWN, "unreadable": USAGE}
 """The columns of the table, by exit codes."""
 WORD_COLUMNS = 9
@@ -43,14 +45,15 @@ class Summary:
         """Note a file of a folder that turned out not to be a history."""
         self._others.append(file)
 
-    def add(self, file: str, verdict: Mapping[str, Any], code: int) -> str:
+    def add(self, file: str, verdict: Verdict) -> str:
         """Record the verdict on one more file, and return the line of text that reports it."""
-        self.documents.append(verdict)
+        code = verdict.exit_code
+        self.documents.append(verdict.to_json())
         self.codes.append(code)
         self._files.append(file)
-        word = "ERROR" if code == USAGE else WORDS[verdict["valid"]]
-        about = f"{verdict.get('model') or 'run'}, {plural(int(verdict.get('operations') or 0), 'operation')}"
-        told = about if code == VALID else str(verdict["reason"]).removeprefix(f"{file}: ")
+        word = "ERROR" if code == USAGE else WORDS[verdict.valid]
+        about = f"{verdict.model or 'run'}, {plural(verdict.operations, 'operation')}"
+        told = about if code == VALID else verdict.reason.removeprefix(f"{file}: ")
         text = f"{word:<{WORD_COLUMNS}}{printable(file)}: {printable(told)}"
         if sys.stdout.isatty() and len(text) > terminal_width():
             text = f"{text[: terminal_width() - 1]}…"

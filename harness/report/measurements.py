@@ -9,7 +9,7 @@ from .text import GAP, as_json, number, plural, shorten, wrap
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from .documents.verdict import Sensitivity
+    from ..store.stored_verdict import Sensitivity
 
 MEASUREMENTS = {
     "seconds": ("length of the run", "{:,.1f} s"),

@@ -20,27 +20,14 @@ from msgspec.structs import replace
 
 from splitbrain.checkers.values import listed
 
-from ..faults.plan import MOVED, SERVED
+from ..faults.plan import MOVED, SERVED, PlannedFault
 from ..judging.remarks.disk_faults import describe_point
 from ..judging.remarks.node_events import not_covered
 from ..search.real.shrink_run import ShrinkStep, size_of
-from ..shrink.files import CONTROL_RUNS
+from ..search.shrink.files import CONTROL_RUNS
 from ..spec.members import as_typed
 from ..store.recognise import is_run
 from ..support.server_settings import DISK, SPARE
-from ..support.typed_json import to_json
-from .documents import Json, typed
-from .documents.searches import (
-    FaultOfPlan,
-    PlannedFaults,
-    PlanSize,
-    RealCoverage,
-    RealFinding,
-    RealSearch,
-    Shrunk,
-    Suspicion,
-    UndecidedGroup,
-)
 from .explore import with_found
 from .tested import not_tested_in_words
 from .text import GAP, plural, printable, shorten, terminal_width, wrap
@@ -49,7 +36,16 @@ from .verdict import command_line, headline, joined
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from .documents.verdict import StoredVerdict
+    from ..search.real.results import (
+        PlanSize,
+        RealCoverage,
+        RealFinding,
+        RealVerdict,
+        Shrunk,
+        SuspectedOutage,
+        UndecidedRealGroup,
+    )
+    from ..store.stored_verdict import StoredVerdict
 
 MAX_FAULTS_LISTED = MAX_SEEDS_LISTED = MAX_PAIRS_LISTED = 5
 MAX_SUMMARY_CHARS = 300
@@ -66,8 +62,8 @@ def progress_line(*, seconds: float, runs: int, running: int, findings: int, see
 
 
 def render_search(
-    verdict: RealSearch | Json,
-    first: StoredVerdict | Json | None = None,
+    verdict: RealVerdict,
+    first: StoredVerdict | None = None,
     *,
     is_foreign: bool = True,
     verbose: bool = False,
@@ -79,7 +75,6 @@ def render_search(
     processes. Otherwise it searches for the failure in simulation. `verbose` adds what the nodes showed, and
     the pairs of faults that were not tried.
     """
-    verdict = typed(RealSearch, verdict)
     width = terminal_width()
     head = headline(verdict, width)
     limits = _describe_limits(verdict, width)
@@ -96,7 +91,7 @@ def render_search(
     return with_found(head, found, first, sections, width)
 
 
-def _describe_limits(verdict: RealSearch, width: int) -> list[str]:
+def _describe_limits(verdict: RealVerdict, width: int) -> list[str]:
     """Return the caveats of a search's verdict: undecided runs, outages that did not recur, and remarks."""
     lines: list[str] = []
     for group in verdict.undecided.reasons:
@@ -107,7 +102,7 @@ def _describe_limits(verdict: RealSearch, width: int) -> list[str]:
     return lines
 
 
-def _places_to_look(verdict: RealSearch) -> list[str]:
+def _places_to_look(verdict: RealVerdict) -> list[str]:
     """Return the commands and folders with which a user can look into a search's unclear runs.
 
     Those are the runs without a verdict, those with an unproved outage, and those whose outage did not recur.
@@ -123,14 +118,14 @@ def _places_to_look(verdict: RealSearch) -> list[str]:
     return lines
 
 
-def _describe_what_passed(verdict: RealSearch, width: int, *, verbose: bool) -> list[str]:
+def _describe_what_passed(verdict: RealVerdict, width: int, *, verbose: bool) -> list[str]:
     sentences = _describe_coverage(verdict, verbose=verbose)
     if cut_off := verdict.cut_off:
         sentences.append(f"Not counted: {plural(cut_off, 'run')} that had not finished when the time was up.")
     return [line for sentence in sentences for line in wrap(sentence, width, GAP)]
 
 
-def _commands_without_findings(verdict: RealSearch) -> list[str]:
+def _commands_without_findings(verdict: RealVerdict) -> list[str]:
     """Return the commands to suggest after a search that found nothing.
 
     Searching on is not suggested while an outage still has to be confirmed or cleared.
@@ -153,7 +148,7 @@ def _describe_other_findings(findings: Sequence[RealFinding], width: int) -> lis
     return lines
 
 
-def _describe_cleared_outages(suspicions: Sequence[Suspicion]) -> list[str]:
+def _describe_cleared_outages(suspicions: Sequence[SuspectedOutage]) -> list[str]:
     """Return a sentence on the runs that had an outage but passed when repeated, if there are any."""
     cleared = [suspicion for suspicion in suspicions if suspicion.state == "cleared"]
     if not cleared:
@@ -165,7 +160,7 @@ def _describe_cleared_outages(suspicions: Sequence[Suspicion]) -> list[str]:
     return [sentence]
 
 
-def _describe_undecided(group: UndecidedGroup) -> str:
+def _describe_undecided(group: UndecidedRealGroup) -> str:
     """Say which runs had no verdict for one reason."""
     noun = "seeds" if group.runs > 1 else "seed"
     seeds = ", ".join(map(str, group.seeds[:MAX_SEEDS_LISTED]))
@@ -201,7 +196,7 @@ def _brief(text: str) -> str:
     return printable(shorten(" ".join(text.split()), MAX_SUMMARY_CHARS))
 
 
-def _describe_coverage(verdict: RealSearch, *, verbose: bool) -> list[str]:
+def _describe_coverage(verdict: RealVerdict, *, verbose: bool) -> list[str]:
     """Return sentences on what a search without findings has tried and seen."""
     coverage = verdict.coverage
     if not coverage.workloads:
@@ -263,17 +258,16 @@ def _counts(counts: Mapping[str, int]) -> str:
     return ", ".join(f"{count} {name}" for name, count in counts.items() if count)
 
 
-def size_in_words(size: PlanSize, faults: Sequence[FaultOfPlan] = ()) -> str:
+def size_in_words(size: PlanSize, faults: Sequence[PlannedFault] = ()) -> str:
     """Say how large a plan is. A single fault is named, if `faults` has it."""
     if len(faults) == 1:
         return f"{faults[0].fault} for {faults[0].lasts:g} s in a test of {size.seconds:g} s"
-    count = plural(int(size.faults), "fault") if size.faults else "no faults"
+    count = plural(size.faults, "fault") if size.faults else "no faults"
     return f"{count} in a test of {size.seconds:g} s"
 
 
-def render_shrunk(shrunk: Shrunk | Json, option: str = "--time-limit") -> str:
+def render_shrunk(shrunk: Shrunk, option: str = "--time-limit") -> str:
     """Describe the result of shrinking a plan. `option` is the flag that gives it more time."""
-    shrunk = typed(Shrunk, shrunk)
     if not shrunk.repeated:
         runs = plural(shrunk.runs, "run")
         return f"{shrunk.kind} did not recur in {runs}, so nothing was shrunk. Try a longer {option}."
@@ -353,7 +347,7 @@ def on_ext4(shrunk: Shrunk) -> str:
     return f"{showed} {plural(tried, 'run')} on a disk like ext4 with its default options (--disk ext4)."
 
 
-def _fault(fault: FaultOfPlan) -> str:
+def _fault(fault: PlannedFault) -> str:
     """Return the line of one fault, such as "  at 2 s, for 1.5 s: kill (n1)".
 
     A fault begins `at` a time, or `when` a trigger fires. A trigger with `follows` names a call on the disk.
@@ -378,7 +372,7 @@ def render_shrink_step(step: ShrinkStep) -> str:
     """Return the line of progress for one run of a shrink."""
     if step.error:
         return f"run {step.number}: {step.error}"
-    size = size_in_words(typed(PlanSize, size_of(step.plan)), typed(PlannedFaults, to_json(step.plan)).faults)
+    size = size_in_words(size_of(step.plan), step.plan.faults)
     disk = f" on {step.settings[DISK]}" if DISK in step.settings else ""
     if SPARE in step.settings:
         disk += f" with --spare {shlex.quote(step.settings[SPARE])}"

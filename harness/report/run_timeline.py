@@ -17,8 +17,8 @@ from splitbrain.checkers.values import listed
 from splitbrain.systems.properties import of_kind
 
 from ..spec.run_spec import settled_at
-from .documents import Json, typed
-from .documents.verdict import StoredVerdict
+from ..store.stored_verdict import StoredVerdict
+from ..support.documents import Json, typed
 from .history_data import MICROSECOND, differences, pack, pack_texts
 from .narrative.faults_and_notes import STARTED
 from .text import printable, shorten

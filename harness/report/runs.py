@@ -12,6 +12,8 @@ from .verdict import WORDS, joined, legend
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from ..store.stored_verdict import StoredVerdict
+
 NOT_PASSED = ("invalid", "unknown", "damaged", "running", "missed")
 MAX_VALUE_CHARS = 160
 
@@ -88,7 +90,7 @@ def _flat(document: Mapping[str, Any], before: str = "") -> Iterator[tuple[str, 
             yield f"{before}{name}", value
 
 
-def describe(record: Mapping[str, Any], verdict: Mapping[str, Any]) -> dict[str, Any]:
+def describe(record: Mapping[str, Any], verdict: StoredVerdict) -> dict[str, Any]:
     """Return what two runs are compared by: what was run, how it ended, and what was measured."""
     spec = {name: value for name, value in record["spec"].items() if name not in ("plan", "environment")}
     plan = record["spec"].get("plan", {})
@@ -101,11 +103,11 @@ def describe(record: Mapping[str, Any], verdict: Mapping[str, Any]) -> dict[str,
         "splitbrain": record.get("splitbrain"),
         "python": record.get("python"),
         "platform": record.get("platform"),
-        "verdict": WORDS[verdict.get("valid", "unknown")].lower(),
-        "reason": verdict.get("reason"),
-        "violations": sorted({each["kind"] for each in verdict.get("violations", ())}),
-        "failed sanity checks": [check["gate"] for check in verdict.get("gates", ()) if not check["held"]],
-        **{f"measured: {name}": figure for name, figure in measured_rows(verdict.get("measurements") or {})},
+        "verdict": WORDS[verdict.valid].lower(),
+        "reason": verdict.reason,
+        "violations": sorted({each.kind for each in verdict.violations}),
+        "failed sanity checks": [check.gate for check in verdict.gates if not check.held],
+        **{f"measured: {name}": figure for name, figure in measured_rows(verdict.measurements)},
     }
 
 

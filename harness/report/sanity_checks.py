@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ..store.stored_verdict import StoredSanityCheck
+from ..support.documents import Json, typed
 from ..verdict import BY_CHANCE
-from .documents import Json, typed
-from .documents.verdict import StoredSanityCheck
 from .text import as_json, plural, printable
 
 if TYPE_CHECKING:

@@ -8,12 +8,12 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..diagnosis.cause.locate import trace_lines
-from ..diagnosis.cause.search import DEFAULT_TIME, find_cause
 from ..errors import UsageError, writing
-from ..replay.file import Replay, write_replay
-from ..replay.replay import record, repeat
-from ..replay.simulated_run import keep_case
+from ..search.diagnosis.cause.locate import trace_lines
+from ..search.diagnosis.cause.search import DEFAULT_TIME, find_cause
+from ..simulation.repetition import record, repeat
+from ..simulation.replay_file import Replay, write_replay
+from ..simulation.stored_run import keep_case
 from ..store.directory import place_run
 from ..store.recognise import REPLAY, RUN_SUFFIX
 from ..support.files import replace_file

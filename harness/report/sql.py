@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from ..sql.stepper import Script
     from ..sql.survey import Column, SqlWitness, Survey
     from ..store.directory import RunDirectory
+    from ..store.stored_verdict import StoredVerdict
     from ..verdict import Verdict
-    from .documents.verdict import StoredVerdict
 
 UNTRIED = "not every anomaly was tried"
 MARKS = {

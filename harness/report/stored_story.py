@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal
 from msgspec import Struct
 
 from ..errors import UsageError
-from ..findings.replay_runs import run_of_replay
+from ..store.findings.replay_runs import run_of_replay
 from ..support.files import replace_file
 from ..support.typed_json import from_json, load_json, to_json
 

@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
-import json
 from collections import defaultdict
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
 
 from splitbrain.checkers.values import listed
 
-from .documents import Json, typed
-from .documents.verdict import Exposure, NotTested, StoredFault
+from ..errors import UsageError
+from ..store.directory import RunDirectory
+from ..store.stored_verdict import Exposure, NotTested, StoredFault
+from ..support.documents import Json, typed
 from .text import GAP, plural, printable, wrap
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
+
+    from ..store.stored_verdict import StoredVerdict
 
 FEW_WRITES = 0.5
 """A pass says so if less than this share of the writes came in time for a fault to lose them."""
@@ -56,31 +61,27 @@ def not_tested_in_words(not_tested: NotTested | Json) -> str:
     return printable(f"Not tested: {'; '.join(clauses)}.") if clauses else ""
 
 
-def without_known_values(verdict: dict[str, Any]) -> dict[str, Any]:
+def without_known_values(verdict: StoredVerdict) -> StoredVerdict:
     """Return a run's verdict without its untested kinds of value, if a recent pass has named the same ones.
 
     They depend on the system and not on the run, so a user need not read of them after every pass.
     """
     values = _untested_values(verdict)
-    if not values or not verdict.get("run"):
+    if not values or not verdict.run:
         return verdict
-    run = Path(verdict["run"])
+    run = Path(verdict.run)
     earlier = sorted(folder for folder in run.parent.glob("[0-9]*") if folder.name < run.name)
     for folder in reversed(earlier[-RECENT_RUNS:]):
-        with suppress(OSError, ValueError):
-            if _untested_values(json.loads((folder / "verdict.json").read_bytes())) == values:
-                coverage = verdict["coverage"]
-                return {
-                    **verdict,
-                    "coverage": {**coverage, "not_tested": {**coverage["not_tested"], "values": []}},
-                }
+        with suppress(UsageError):
+            if _untested_values(RunDirectory(folder).read_verdict()) == values:
+                not_tested = replace(verdict.coverage.not_tested, values=())
+                return replace(verdict, coverage=replace(verdict.coverage, not_tested=not_tested))
     return verdict
 
 
-def _untested_values(verdict: Mapping[str, Any]) -> list[str]:
+def _untested_values(verdict: StoredVerdict) -> tuple[str, ...]:
     """Return the kinds of value that a verdict's text names as untested. Only a pass names any."""
-    not_tested = verdict.get("coverage", {}).get("not_tested", {})
-    return list(not_tested.get("values", ())) if verdict.get("valid") is True else []
+    return verdict.coverage.not_tested.values if verdict.valid is True else ()
 
 
 def fault_lines(faults: Sequence[StoredFault], width: int) -> list[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..findings.nights import FAILING
+from ..store.findings.nights import FAILING
 from .runs import NOT_PASSED, verdict_of
 from .svg import element, group, line, picture, rect, text
 

@@ -43,7 +43,7 @@ def render_of_run(found: Mapping[str, Verification], unproved: Sequence[str], ru
 
     `found` has the results by the name of the check. `unproved` names the checks that left no certificate.
     """
-    verdict = WORDS[RunDirectory(run).read("verdict.json")["valid"]]
+    verdict = WORDS[RunDirectory(run).read_verdict().valid]
     answers = [[render_verification(each, run, name, verdict)] for name, each in found.items()]
     rest = " ".join(
         f"The run also had a check called {name}. It leaves no proof that could be verified here."

@@ -12,18 +12,21 @@ import tempfile
 from contextlib import contextmanager
 from pathlib import Path
 from time import sleep
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
 
 from splitbrain.histories import HistoryError
 
-from ..errors import UsageError, writing
+from ..errors import CommandError, UsageError, writing
 from ..judging.judge import judge_and_keep
 from ..store.directory import RunDirectory, locked, place_run
 from ..store.ignoring import ignore_in_git
+from ..store.stored_verdict import StoredVerdict
 from ..support.internal_errors import internal_error
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
 SCRATCH = (".explore-*", ".replay-*")
 POLL_SECONDS = 0.2
@@ -51,35 +54,36 @@ def await_runs(folder: Path) -> None:
         sleep(POLL_SECONDS)
 
 
-def verdict_to_keep(run: RunDirectory) -> dict[str, Any] | None:
+def verdict_to_keep(run: RunDirectory) -> StoredVerdict | None:
     """Return the verdict of a run in a scratch folder if the run must be kept, and otherwise None.
 
     The run is judged first if it has no verdict yet. It must be kept if it has a violation, or if its history
-    can't be checked here. Only in the second case does the verdict have the field `error`.
+    can't be checked here. Only in the second case does the verdict have an `error`.
     """
     if not run.history.is_file() or not run.history.stat().st_size:
         return None
     try:
-        is_checked = (run.path / "verdict.json").is_file()
-        verdict = run.read("verdict.json") if is_checked else judge_and_keep(run).to_json()
+        if not (run.path / "verdict.json").is_file():
+            judge_and_keep(run)
+        verdict = run.read_verdict()
     except (UsageError, HistoryError, OSError, MemoryError) as error:
         reason = f"The run ended early, and its history could not be checked: {error}"
-        verdict = {"valid": "unknown", "reason": reason, "error": "harness"}
+        verdict = StoredVerdict(reason=reason, error="harness")
     except Exception as error:  # noqa: BLE001  what ended the run must not end its search too
         reason = f"The run could not be checked because of {internal_error(error)}."
-        verdict = {"valid": "unknown", "reason": reason, "error": "harness"}
-    return {**verdict, "run": str(run.path)} if verdict["valid"] is False or "error" in verdict else None
+        verdict = StoredVerdict(reason=reason, error="harness")
+    return replace(verdict, run=str(run.path)) if verdict.valid is False or verdict.error else None
 
 
-def with_what_was_recorded(verdict: Mapping[str, Any], store: Path) -> Mapping[str, Any]:
-    """Return a subcommand's `verdict`, or if it ended in an error, the verdict on its partial run.
+def with_what_was_recorded(outcome: StoredVerdict | CommandError, store: Path) -> StoredVerdict:
+    """Return the verdict of a child process, or if it ended in an error, the verdict on its partial run.
 
     That run is looked for in `store`. Its verdict is used only if it has a violation, or if its history can't
     be checked.
     """
-    if not verdict.get("error"):
-        return verdict
-    return next(filter(None, map(verdict_to_keep, runs_in(store))), verdict)
+    if not isinstance(outcome, CommandError):
+        return outcome
+    return next(filter(None, map(verdict_to_keep, runs_in(store))), StoredVerdict.of_error(outcome))
 
 
 @contextmanager

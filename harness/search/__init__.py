@@ -1,5 +1,8 @@
 """The search for failures: generates cases from seeds, simulates them, and tallies the results.
 
+`real/` searches on processes, and `mutate/` searches mutants. What is found is made small by `shrink/`,
+repeated by `replay/`, and traced to its cause or its commit by `diagnosis/`.
+
 The search uses no feedback from earlier runs. Placing faults right after rare steps, and continuing from runs
 that reach rare states, finds only one of the bugs of `benchmarks/planted_bugs/studied` that plain seeds miss
 in the same time. Short cases of about 2 s, with a few power cuts each, are left out too: they show few bugs,

@@ -18,8 +18,8 @@ from msgspec.structs import replace
 
 from ..backends.sim.environment import Disk, Environment, Network
 from ..backends.sim.overrides import CrashPoint
-from ..conclusion.tally import Tally
 from ..faults.plan import Plan
+from ..judging.conclusion.tally import Tally
 from ..simulation.check_case import assess
 from ..simulation.determinism import HASH_SEEDS, compare_traces
 from ..simulation.follow_up import settle

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from ..errors import UsageError
 from ..faults.base import check_usable
 from ..plugins import registry
+from ..support.documents import Document
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator
@@ -88,21 +89,29 @@ class Extent:
         for state in states:
             self.first[state] = min(run, self.first.get(state, run))
 
-    def to_json(self, system: type[System]) -> dict[str, Any]:
-        """Return the coverage as plain data.
-
-        `late_states` were reached only in the second half of the runs.
-        """
+    def reached(self, system: type[System]) -> Reached:
+        """Return the counts that a verdict has."""
         half = self.sizes.total() / 2
-        return {
-            "nodes": {str(nodes): runs for nodes, runs in sorted(self.sizes.items())},
-            "states": len(self.first),
-            "late_states": sum(run > half for run in self.first.values()),
-            "last_new_state": max(self.first.values(), default=None),
-            "unused_faults": [
-                name for name in _simulable(system, max(self.sizes, default=0)) if name not in self.faults
-            ],
-        }
+        simulable = _simulable(system, max(self.sizes, default=0))
+        return Reached(
+            nodes={str(nodes): runs for nodes, runs in sorted(self.sizes.items())},
+            states=len(self.first),
+            late_states=sum(run > half for run in self.first.values()),
+            last_new_state=max(self.first.values(), default=None),
+            unused_faults=tuple(name for name in simulable if name not in self.faults),
+        )
+
+
+class Reached(Document, frozen=True, kw_only=True):
+    """What a simulated search has covered: its runs by number of `nodes`, and the states reached."""
+
+    nodes: dict[str, int]
+    states: int = 0
+    late_states: int = 0
+    """How many states only the second half of the runs reached."""
+    last_new_state: int | None = None
+    """The number of the last run that reached a new state."""
+    unused_faults: tuple[str, ...] = ()
 
 
 def _simulable(system: type[System], nodes: int) -> Iterator[str]:

@@ -40,23 +40,23 @@ from typing import TYPE_CHECKING
 from msgspec import structs
 
 from ..errors import HarnessError, UndecidedError, UsageError
-from ..findings.catalog import SMALLEST, findings
-from ..findings.configuration import Configuration, configuration_of
-from ..findings.fingerprint import all_fingerprints, broader_ids
-from ..findings.grouping import Grouping
-from ..findings.index import Index
-from ..findings.known import Marks
-from ..findings.marks import change_remark
-from ..findings.outages import scope_of_outages
-from ..findings.scope import Failure, Need, Scope, Settings, groups_of
-from ..replay.file import read_replay
-from ..replay.replay import repeat
 from ..simulation.check_case import assess
 from ..simulation.edits import without_faults
+from ..simulation.repetition import repeat
+from ..simulation.replay_file import read_replay
 from ..simulation.simulate import simulate
 from ..spec.record import read_record
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory
+from ..store.findings.catalog import SMALLEST, findings
+from ..store.findings.configuration import Configuration, configuration_of
+from ..store.findings.fingerprint import all_fingerprints, broader_ids
+from ..store.findings.grouping import Grouping
+from ..store.findings.index import Index
+from ..store.findings.known import Marks
+from ..store.findings.marks import change_remark
+from ..store.findings.outages import scope_of_outages
+from ..store.findings.scope import Failure, Need, Scope, Settings, groups_of
 from ..store.recognise import REPLAY
 from .generate.cases import draw, surveyed
 from .generate.space import Limits, Vocabulary, open_space
@@ -65,9 +65,9 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
-    from ..findings.catalog import Finding
-    from ..findings.marks import Remark
     from ..spec.run_spec import RunSpec
+    from ..store.findings.catalog import Finding
+    from ..store.findings.marks import Remark
 
 RUNS_FOR_A_FAULT = 24
 """How many runs test whether a bug needs a fault."""

@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Any
 
 from ..backends.capabilities import is_simulated
 from ..backends.netns.network import become_root
-from ..conclusion.suspicions import has_outage
 from ..errors import HarnessError, UndecidedError, UsageError
-from ..replay.simulated_run import keep_case
+from ..judging.conclusion.suspicions import has_outage
 from ..runner.prepare import prepare_again
 from ..runner.run import execute
 from ..simulation.check_case import assess
 from ..simulation.edits import without_faults
 from ..simulation.simulate import simulate
+from ..simulation.stored_run import keep_case
 from ..spec.record import read_record
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, withdraw
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
-    from ..findings.known import Marks
-    from ..findings.marks import Controls
     from ..spec.run_spec import RunSpec
+    from ..store.findings.known import Marks
+    from ..store.findings.marks import Controls
 
 MAX_CONFIGURATIONS = 3
 """The seeds are marked for at most so many configurations at once. A campaign marks those of its others."""
@@ -93,7 +93,7 @@ def _control(spec: RunSpec, store: Path) -> str:
         return ""
     become_root(spec.on, all_users=spec.is_of_compose_project)
     verdict, run = execute(prepare_again(spec), store, now, lambda *_: None)
-    if has_outage(RunResult(system="", started="").with_verdict(verdict.to_json())):
+    if has_outage(RunResult(system="", started="").with_verdict(run.read_verdict())):
         return f"Without the faults of a known finding, {run.path} had an outage: {verdict.reason}"
     if verdict.valid is not False:
         withdraw(run)

@@ -27,12 +27,12 @@ from zlib import crc32
 
 from ..backends.capabilities import ONE_WORKLOAD, can
 from ..backends.sim.watchdog import StuckError
-from ..findings.configuration import chosen_settings, configuration_of, in_words
-from ..findings.marks import Controls
 from ..plugins import registry
-from ..replay.simulated_run import keep_case
 from ..simulation.check_case import assess
 from ..simulation.simulate import simulate
+from ..simulation.stored_run import keep_case
+from ..store.findings.configuration import chosen_settings, configuration_of, in_words
+from ..store.findings.marks import Controls
 from .generate.cases import draw
 from .generate.space import Limits, open_space
 
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from pathlib import Path
 
-    from ..findings.known import Marks
+    from ..store.findings.known import Marks
     from .generate.space import Space
 
 FAILS, OTHER = "!", "?"

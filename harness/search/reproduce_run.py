@@ -12,21 +12,21 @@ from contextlib import closing
 from dataclasses import dataclass
 from itertools import count
 from time import monotonic
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from ..backends.capabilities import check_simulable, is_simulated
 from ..backends.sim.environment import USUAL, Disk, Environment, Network
 from ..errors import UsageError
-from ..replay.neighbours import near
-from ..replay.replay import check_case
 from ..simulation.check_case import assess
+from ..simulation.repetition import check_case
 from ..simulation.simulate import simulate
 from ..spec.record import read_record
 from ..spec.resolve import resolve
 from ..support.workers import cores, results
 from .generate.distributions import Draws, draws
+from .replay.neighbours import near
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -99,10 +99,7 @@ def violated(directory: RunDirectory, kind: str | None = None) -> str:
     Raises:
         UsageError: the run broke nothing, or nothing of that kind.
     """
-    violations: list[Any] = directory.read("verdict.json").get("violations", [])
-    kinds = list(
-        dict.fromkeys(str(violation.get("kind")) for violation in violations if isinstance(violation, dict))
-    )
+    kinds = list(dict.fromkeys(violation.kind for violation in directory.read_verdict().violations))
     if not kinds:
         raise UsageError(f"{directory.path} has no violation, so there is nothing to reproduce.")
     if kind is not None and kind not in kinds:

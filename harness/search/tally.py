@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from ..conclusion.summary import with_longest_outage
-from ..conclusion.tally import Tally
+from ..judging.conclusion.summary import with_longest_outage
+from ..judging.conclusion.tally import Tally
 from ..simulation.coverage import Coverage, merge
 from .extent import Extent
 from .generate.cases import draw

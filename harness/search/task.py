@@ -18,11 +18,9 @@ from splitbrain.systems.external import OWN_PROCESS
 
 from ..backends.capabilities import any_can
 from ..backends.sim.watchdog import StuckError
-from ..conclusion.suspicions import has_outage
 from ..errors import HarnessError, UndecidedError, UsageError
 from ..faults.kinds.process import CrashStop
-from ..findings.configuration import configuration_of
-from ..findings.known import NO_MARKS, Marks
+from ..judging.conclusion.suspicions import has_outage
 from ..judging.remarks.longest_outage import longest_outage
 from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
@@ -31,6 +29,8 @@ from ..simulation.edits import without_faults
 from ..simulation.follow_up import JudgedRun, nth_follow_up, recurrences, settle, with_faults_of
 from ..simulation.run_result import result_of
 from ..simulation.simulate import SimulatedOutcome, simulate
+from ..store.findings.configuration import configuration_of
+from ..store.findings.known import NO_MARKS, Marks
 from ..store.run_journals import RunResult
 from ..support.internal_errors import internal_error
 from ..verdict import Cause

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import CheckResult, Valid, Violation, worst
 
-from ..findings.fingerprint import NOTHING, Fingerprint, fingerprint
 from ..judging.controls import needs_control
 from ..judging.judge_run import judge_run
 from ..judging.outage_context import has_outage, is_about_service
+from ..store.findings.fingerprint import NOTHING, Fingerprint, fingerprint
 from ..store.run_journals import OUTAGE_KINDS
 from ..verdict import SANITY_CHECK_CAUSES, Cause, SanityCheck, conclude, ordered_violations
 from .control_run import case_to_repeat, simulate_control

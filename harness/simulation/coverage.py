@@ -27,6 +27,7 @@ from splitbrain.systems.lockstep import Lockstep
 from splitbrain.systems.node import Node, compacts_its_log
 
 from ..backends.capabilities import can
+from ..support.documents import Document
 from .simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
@@ -78,19 +79,29 @@ class Coverage:
             if not any(counts.values())
         )
 
-    def to_json(self, seen: Collection[str] = ()) -> dict[str, Any]:
-        """Return the counts as JSON, by workload and then by fault, with a list of what was not reached.
+    def by_rule(self, seen: Collection[str] = ()) -> RuleCoverage:
+        """Return the counts by workload and then by fault, with a list of what was not reached.
 
         Coverage is measured in only some runs of a search. `seen` names the expected events that any run
         reached, and those are not listed as unreached.
         """
-        return {
-            "runs": self.runs,
-            "unreached": [name for name in self.unreached if name not in seen],
-            "milestones": _by_workload(self.milestones),
-            "rules": _by_workload(self.rules),
-            "notes": _by_workload(self.notes),
-        }
+        return RuleCoverage(
+            runs=self.runs,
+            unreached=tuple(name for name in self.unreached if name not in seen),
+            milestones=_by_workload(self.milestones),
+            rules=_by_workload(self.rules),
+            notes=_by_workload(self.notes),
+        )
+
+
+class RuleCoverage(Document, frozen=True, kw_only=True):
+    """How often each protocol rule, note and expected event (milestone) occurred in a sample of `runs`."""
+
+    runs: int = 0
+    unreached: tuple[str, ...] = ()
+    milestones: dict[str, dict[str, dict[str, int]]]
+    rules: dict[str, dict[str, dict[str, int]]]
+    notes: dict[str, dict[str, dict[str, int]]]
 
 
 def _by_workload(table: Table) -> dict[str, dict[str, dict[str, int]]]:

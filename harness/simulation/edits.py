@@ -18,8 +18,8 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ..backends.sim.overrides import CrashPoint, Override
-from ..findings.scope import groups_of
 from ..spec.run_spec import RunSpec, ScriptedOperation
+from ..store.findings.scope import groups_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from msgspec import Struct
-
-from ..support.typed_json import to_json
 
 
 class LateMessage(Struct, frozen=True):
@@ -26,7 +22,3 @@ class Mishaps(Struct, frozen=True):
     first_loss: int | None = None
     first_copy: int | None = None
     late: tuple[LateMessage, ...] = ()
-
-    def to_json(self) -> Any:
-        """Return this record as JSON data, in the form that a verdict's `context` holds."""
-        return to_json(self)

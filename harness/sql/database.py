@@ -16,9 +16,9 @@ from threading import current_thread, main_thread
 from typing import TYPE_CHECKING
 
 from ..errors import UndecidedError, UsageError
-from ..running.names import new_data_name
-from ..running.undo import UndoRecord
 from ..servers.hazards import Inspection, announce
+from ..servers.running.names import new_data_name
+from ..servers.running.undo import UndoRecord
 from .blocking import PATIENCE_FACTOR, Blocking
 from .calibration import calibrate
 from .connection import CANCEL_SECONDS, Connection, StatementError, close_all

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..errors import UsageError
-from ..running.sql_servers import mysql, postgresql, postgresql_dumps
+from ..servers.running.sql_servers import mysql, postgresql, postgresql_dumps
 from ..support.installing import install_command
 
 if TYPE_CHECKING:

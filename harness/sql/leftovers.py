@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import UndecidedError, UsageError
 from ..plugins import registry
-from ..running.leftovers import by_data_name, some_of, triage
-from ..running.names import data_name_of
-from ..running.undo import undo_records
 from ..servers.endpoints import Endpoint
 from ..servers.hazards import Inspection
+from ..servers.running.leftovers import by_data_name, some_of, triage
+from ..servers.running.names import data_name_of
+from ..servers.running.undo import undo_records
 from .connection import Connection, StatementError
 from .database import Side
 from .files import file_of, is_stand_in, is_temporary
@@ -23,7 +23,7 @@ from .files import file_of, is_stand_in, is_temporary
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ..running.undo import UndoRecord
+    from ..servers.running.undo import UndoRecord
     from .engines import Engine
 
 _SCRATCH_TABLE = re.compile(r"splitbrain_[0-9a-f]{12}(_\d+)?", re.IGNORECASE)

@@ -43,11 +43,12 @@ from .grid import Crash, Experiment, Result
 from .steps import Observed, Steps, counted
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
 
     from ..backends.events import DiskPoint
     from ..search.real.space import RealSpace
     from ..store.directory import RunDirectory
+    from ..store.stored_verdict import StoredVerdict
 
 ALSO_AFTER = ("rename", "unlink", "truncate")
 """The disk calls at which a crash is also tried afterwards, and not only before.
@@ -157,14 +158,14 @@ class DiskSteps(Steps):
         plan = self._plan(kill, self._tasks[0], LEAD_SECONDS + WATCH_SECONDS)
         return replace(plan, duration=plan.duration + STRIKING_SECONDS)
 
-    def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
+    def learn(self, run: RunDirectory, verdict: StoredVerdict) -> list[Experiment]:
         task = self._tasks.pop(0)
         outcome = read_record(run).outcome
         assert outcome is not None
         self.learned_from.append(str(run.path))
-        if verdict["valid"] == "unknown":
+        if verdict.valid == "unknown":
             self.doubts.append(
-                f"Points may be missing, since a run that learned them was undecided: {verdict['reason']}"
+                f"Points may be missing, since a run that learned them was undecided: {verdict.reason}"
             )
         self._node_count = len(outcome.nodes)
         restarts = (incarnation for node in outcome.nodes for incarnation in node.lives[1:])

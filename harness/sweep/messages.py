@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import accumulate
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -51,11 +51,12 @@ from .trials.log import TrialLog, read_trials
 from .trials.verdict import TRIALS_RAN
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ..faults.trials import MessagePoint, Trial
     from ..runner.prepare import Prepared
     from ..store.directory import RunDirectory
+    from ..store.stored_verdict import StoredVerdict
     from .grid import Experiment, Script
     from .trials.log import TrialRecord
 
@@ -158,7 +159,7 @@ class MessageSteps(Steps):
             replace(one, settles=settles and one.listens and bool(one.before)) for one in planned
         )
 
-    def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
+    def learn(self, run: RunDirectory, verdict: StoredVerdict) -> list[Experiment]:
         log, planned, self._planned = read_trials(run), self._planned, []
         self.learned_from.append(str(run.path))
         if problem := _problem_in(log, planned, verdict):
@@ -381,15 +382,15 @@ class MessageSteps(Steps):
         return sentence
 
 
-def _problem_in(log: TrialLog, planned: Sequence[Planned], verdict: Mapping[str, Any]) -> str:
+def _problem_in(log: TrialLog, planned: Sequence[Planned], verdict: StoredVerdict) -> str:
     """Return why a sweep can't learn its steps from a run without faults, or "" if it can."""
-    if verdict["violations"]:
-        return f"one operation at a time broke a property: {verdict['reason']}"
-    if Cause.HARNESS_ERROR in verdict.get("causes", ()):  # every trial would be undecided as well
-        return f"a run had an error: {verdict['reason']}"
+    if verdict.violations:
+        return f"one operation at a time broke a property: {verdict.reason}"
+    if Cause.HARNESS_ERROR in verdict.causes:  # every trial would be undecided as well
+        return f"a run had an error: {verdict.reason}"
     if len(log.trials) < len(planned):
         unjudged = log.trials[-1].unjudged if log.trials else ""
-        return f"{unjudged}." if unjudged else f"the run ended early: {verdict['reason']}"
+        return f"{unjudged}." if unjudged else f"the run ended early: {verdict.reason}"
     records = [
         (script.operation, record)
         for (purpose, script), record in zip(planned, log.trials, strict=True)

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, ClassVar
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ..faults.plan import Plan
     from ..store.directory import RunDirectory
+    from ..store.stored_verdict import StoredVerdict
     from .grid import Experiment
     from .inventory import Entry
 
@@ -78,7 +79,7 @@ class Steps(ABC):
         """Return the plan of the next run from which steps are learned, or None when all are known."""
 
     @abstractmethod
-    def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
+    def learn(self, run: RunDirectory, verdict: StoredVerdict) -> list[Experiment]:
         """Learn steps from the run that `next_baseline` planned, and return the experiments for them."""
 
     @abstractmethod

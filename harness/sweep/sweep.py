@@ -16,11 +16,12 @@ from __future__ import annotations
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, replace
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ..judging.context import first_seen
 from ..search.real.cases import RealCase
 from ..store.directory import RunDirectory
+from ..support.typed_json import to_json
 from .grid import Experiment, Found, Grid, Result
 
 if TYPE_CHECKING:
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from ..runner.prepare import RunOptions
     from ..search.real.search import CaseRun
     from ..search.real.space import RealSpace
+    from ..store.stored_verdict import StoredVerdict
     from .steps import Observed, Steps
 
 SHORT_BATCH = 12
@@ -91,7 +93,7 @@ class Sweep:
         """The seed of the run with the plain load."""
         for name in grid.baselines:
             run = RunDirectory(file.parent / name)
-            self._add(steps.learn(run, run.read("verdict.json")))
+            self._add(steps.learn(run, run.read_verdict()))
 
     # Choosing runs
 
@@ -189,18 +191,18 @@ class Sweep:
             return case_run.case.seed != self._load or verdict != "valid"
         return verdict == "invalid" or (len(experiments) <= 1 and verdict != "valid")
 
-    def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
+    def learn(self, case_run: CaseRun, verdict: StoredVerdict, run: Path | None) -> None:
         """Update the sweep with the verdict of a finished run. `run` is its directory, if it has one."""
         experiments = self._running.pop(case_run.case.seed)
         if case_run.case.seed == self._load:
             self.grid.has_run_load = True
             if case_run.result.verdict not in ("valid", "invalid"):
-                self.steps.remarks.append(f"The workload's plain load proved nothing: {verdict['reason']}")
+                self.steps.remarks.append(f"The workload's plain load proved nothing: {verdict.reason}")
             self._note_baseline(case_run)
         elif experiments and run is not None:
             self._conclude(experiments, self.steps.observe(experiments, RunDirectory(run)), case_run, verdict)
         elif experiments:
-            self._leave_open(experiments, Result.NOT_JUDGED, verdict["reason"], case_run)
+            self._leave_open(experiments, Result.NOT_JUDGED, verdict.reason, case_run)
         elif run is not None:
             self._add(self.steps.learn(RunDirectory(run), verdict))
             self.grid.baselines.append(run.name)
@@ -230,7 +232,7 @@ class Sweep:
         planned: list[Experiment],
         observed: list[Observed],
         case_run: CaseRun,
-        verdict: Mapping[str, Any],
+        verdict: StoredVerdict,
     ) -> None:
         begun = dict(zip(planned, observed, strict=False))
         found = _found_in(case_run, is_certain=all(seen.is_certain for seen in observed))
@@ -244,18 +246,18 @@ class Sweep:
         elif len(planned) == 1 and observed and (observed[0].unjudged or not observed[0].has_struck):
             self._settle(planned[0], observed[0], case_run)
         elif len(planned) == 1 or not begun:
-            self._leave_open(planned, Result.NOT_JUDGED, verdict["reason"], case_run)
+            self._leave_open(planned, Result.NOT_JUDGED, verdict.reason, case_run)
         else:
             self._narrow_down(begun, found, case_run, verdict)
 
-    def _is_decided(self, verdict: Mapping[str, Any]) -> bool:
+    def _is_decided(self, verdict: StoredVerdict) -> bool:
         """Return whether all checks of a run were decided, and its sanity checks held.
 
         A fault that missed its step is ignored, since that concerns one experiment only.
         """
-        failed = {sanity_check["gate"] for sanity_check in verdict["gates"] if not sanity_check["held"]}
+        failed = {sanity_check.gate for sanity_check in verdict.gates if not sanity_check.held}
         return failed <= {self.steps.own_sanity_check} and all(
-            check["valid"] != "unknown" for check in verdict["checks"]
+            check.valid != "unknown" for check in verdict.checks
         )
 
     def _settle(self, experiment: Experiment, seen: Observed, case_run: CaseRun) -> None:
@@ -310,7 +312,7 @@ class Sweep:
         begun: dict[Experiment, Observed],
         found: list[Found],
         case_run: CaseRun,
-        verdict: Mapping[str, Any],
+        verdict: StoredVerdict,
     ) -> None:
         """Work out which experiments are to blame for a run of several that was not valid.
 
@@ -385,7 +387,7 @@ def _break(experiment: Experiment, found: list[Found], seen: Observed, *, was_al
     experiment.struck_reply = seen.struck_reply
 
 
-def _suspect(begun: Mapping[Experiment, Observed], verdict: Mapping[str, Any]) -> Experiment | None:
+def _suspect(begun: Mapping[Experiment, Observed], verdict: StoredVerdict) -> Experiment | None:
     """Guess which experiment caused a run's failure, so that it can be run alone.
 
     A wrong guess only costs one run.
@@ -394,9 +396,9 @@ def _suspect(begun: Mapping[Experiment, Observed], verdict: Mapping[str, Any]) -
     for experiment, seen in begun.items():
         if seen.is_suspect or not earlier:
             return experiment
-    if not verdict["violations"]:
+    if not verdict.violations:
         return None
-    moment = first_seen(verdict["violations"][0], verdict.get("context") or {})
+    moment = first_seen(verdict.violations[0].to_json(), to_json(verdict.context))
     if moment is None or moment >= begun[last].began:  # an audit at the end says nothing about the time
         return None
     return next((experiment for experiment in reversed(earlier) if begun[experiment].began <= moment), None)

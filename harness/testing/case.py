@@ -17,8 +17,8 @@ from splitbrain.systems.contract import SECOND
 from ..backends.sim.environment import EVEN
 from ..backends.sim.overrides import CrashPoint
 from ..errors import UsageError
-from ..replay.file import read_with_code
 from ..simulation.edits import incidents
+from ..simulation.replay_file import read_with_code
 from ..spec.resolve import resolve
 from ..spec.run_spec import RunSpec
 from .simulating import subject_of

@@ -16,9 +16,9 @@ from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
-from ..api import check_not_loading
 from ..backends.capabilities import SIM, STEPS, can, is_adapter, is_simulated
 from ..errors import UsageError, check_limit
+from ..execute import check_not_loading
 from ..limits import REAL_CLIENTS
 from ..plugins import registry
 from ..runner.plan_choice import named_bugs

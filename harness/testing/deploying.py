@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
 from splitbrain.systems.system import System
 
-from ..api import execute_run
 from ..backends.capabilities import LOCAL, NETNS, usual_backend
 from ..errors import MISSED, VALID, UsageError
+from ..execute import execute_run
 from ..plugins import registry
 from ..plugins.allowed_code import allowing
 from ..plugins.source_files import package_of

@@ -6,17 +6,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
 from ..backends.capabilities import is_simulated
-from ..diagnosis.cause.locate import trace_lines
+from ..commands.replay import replay as replay_any
+from ..commands.replayed import ReplayedFile, ReplayOptions
 from ..errors import UsageError
 from ..plugins import registry
-from ..replay.file import read_with_code
-from ..replay.paths import what_to_replay
-from ..replay.regression import retest
 from ..report.source_lines import story_of_run
+from ..search.diagnosis.cause.locate import trace_lines
+from ..search.replay.paths import what_to_replay
 from ..simulation.programs import has_python_programs
+from ..simulation.replay_file import read_with_code
 from ..spec.record import read_record
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory
@@ -90,7 +89,6 @@ def replay(
         raise UsageError(f"`on` and `allow` are for the folder of a run, and {path} is a replay file.")
     replayed, code = read_with_code(path)
     which = [code.sentence] if code.sentence and tested is None else []
-    lent = {}
     subject = subject_of(
         replayed.case.system if tested is None else tested, None if tested is None else client
     )
@@ -98,15 +96,21 @@ def replay(
     if subject.findable and has_python_programs(subject.system) and not is_pinned(hash_seed):
         result: Replayed = call_pinned(hash_seed, replay, path, subject.name, bugs=seeded, seconds=seconds)
         return result
-    if tested is not None:
-        replayed = replace(replayed, case=replace(replayed.case, system=subject.name))
-        lent = dict(subject.lent)
-    with registry.lending(lent):
-        regression = retest(replayed, bugs=seeded, seconds=seconds)
+    options = ReplayOptions(
+        other_system=None if tested is None else subject.name,
+        only_bugs=seeded,
+        seconds=seconds,
+        is_recorded=False,
+    )
+    with registry.lending({} if tested is None else subject.lent):
+        repeated = replay_any(path, options, Path())  # a file's replay stores nothing
+        assert isinstance(repeated, ReplayedFile)
+        regression = repeated.regression
         story = (
             story_of_run(trace_lines(regression.shown.case)) if regression.shown.assessment.kinds else None
         )
-    again, verdict = regression.shown, regression.verdict
+    again = regression.shown
+    verdict = repeated.verdict
     assessment = again.assessment
     if story is not None:
         remarks = "".join(f"\n{remark}" for remark in (*verdict.remarks, *which))

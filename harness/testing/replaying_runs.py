@@ -2,25 +2,20 @@
 
 from __future__ import annotations
 
-import dataclasses
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
-from ..api import execute_run
-from ..backends.capabilities import NETNS, is_simulated
+from ..backends.capabilities import NETNS
+from ..commands.console import Console
+from ..commands.replay import replay
+from ..commands.replayed import Replayed, ReplayOptions
 from ..errors import MISSED, UsageError
-from ..replay.places import moved, offering_this_machine
-from ..replay.real_failure import recorded_violations, repeat_failure
 from ..report.verdict import render_verdict
-from ..runner.prepare import prepare_again
 from ..runner.signals import passing_interrupts_on
-from ..running.urls import endpoints_in
+from ..search.replay.places import moved
 from ..servers.endpoints import remember_secrets, secrets_forgotten
+from ..servers.running.urls import endpoints_in
 from ..spec.record import read_record
-from ..sql.replaying import repeat_witness
 from ..sql.witnesses import read_witness
 from ..store.directory import RunDirectory
 from ..store.recognise import is_sql_witness
@@ -31,7 +26,6 @@ from .real.failures import RealStore
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ..faults.plan import Plan
     from ..verdict import Verdict
 
 
@@ -43,7 +37,7 @@ def replay_run(path: Path, *, on: str | None, seconds: float | None, urls: Seque
     __tracebackhide__ = True
     directory = RunDirectory(path)
     store = RealStore(None)
-    with passing_interrupts_on(), secrets_forgotten(), offering_this_machine(f'on="{NETNS}"'):
+    with passing_interrupts_on(), secrets_forgotten():
         for url in urls:
             remember_secrets(url)
         try:
@@ -64,20 +58,14 @@ def _repeat(
         if on is not None:
             raise UsageError("`on` is not for a witness of `splitbrain sql`.")
         _require_allowed(read_witness(directory).endpoints, urls, directory)
-        return repeat_witness(directory, store, urls)[0]
-    record = read_record(directory)
-    _require_allowed(record.spec.endpoints.values(), urls, directory)
-    spec = moved(record.spec, on, directory.path)
-    prepared = dataclasses.replace(prepare_again(spec, record.require), repeats=str(directory.path))
-
-    def run_plan(plan: Plan) -> tuple[Verdict, RunDirectory]:
-        return execute_run(dataclasses.replace(prepared, spec=replace(prepared.spec, plan=plan)), store)
-
-    run_again = partial(run_plan, prepared.spec.plan)
-    if is_simulated(spec.on) or not recorded_violations(directory):
-        return run_again()[0]
-    system = prepared.resolved.system
-    return repeat_failure(directory, run_again, print, seconds, run_plan=run_plan, system=system).verdict
+    else:
+        spec = read_record(directory).spec
+        _require_allowed(spec.endpoints.values(), urls, directory)
+        moved(spec, on, directory.path)  # its refusal names no flag
+    options = ReplayOptions(on=on, seconds=seconds, urls=urls, is_recorded=False, way_to_move=f'on="{NETNS}"')
+    replayed = replay(directory.path, options, store, Console(print))
+    assert isinstance(replayed, Replayed)
+    return replayed.verdict
 
 
 def _require_allowed(endpoints: Iterable[str], urls: Sequence[str], directory: RunDirectory) -> None:

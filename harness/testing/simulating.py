@@ -15,7 +15,8 @@ import inspect
 import re
 import shlex
 import sys
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from time import process_time
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -31,12 +32,11 @@ from ..report.run_page import write_report
 from ..report.simulated_failure import write_failure
 from ..report.stored_story import read_story
 from ..report.text import plural
-from ..search.explore import explore
-from ..search.generate.cases import survey
+from ..search.explore import explore, search_task
 from ..search.generate.space import Limits
+from ..search.shrink.shrinker import shrink
 from ..search.task import Task, repeats
 from ..search.verdict import conclude_search
-from ..shrink.shrinker import shrink
 from ..simulation.determinism import HASH_SEEDS
 from ..simulation.programs import has_python_programs
 from ..spec.members import as_typed
@@ -45,6 +45,7 @@ from ..store.recognise import RUN_SUFFIX
 from ..support.child_process import call_pinned
 from ..support.durations import as_seconds
 from ..support.hash_seed import hash_seed_of, is_pinned
+from ..support.typed_json import to_json
 from .failures import Inconclusive, NotDeterministic, ViolationFound
 from .real.patches import noting_state
 from .session_defaults import chosen_folder, failure_folder, first_seed
@@ -154,11 +155,16 @@ def simulate(
         given["directory"] = chosen_folder(directory)
         return call_pinned(hash_seed_of(settings), simulate, **given | {"tested": subject.name})
     with registry.lending({**subject.lent, **lent_workloads, **lent_faults}), noting_state(subject.system):
-        vocabulary = survey(subject.name, tuple(bugs), limits).vocabulary
-        task = Task(subject.name, tuple(bugs), limits, vocabulary, sample=0, settings=settings or {})
-        if check_determinism:
-            _check_determinism(task, numbers[0], findable=subject.findable)
-        search = explore(task, first=min(numbers), seeds=numbers, seconds=limit)
+        task = search_task(subject.name, tuple(bugs), limits, sample=0, is_cached=False)
+        search = explore(
+            replace(task, settings=settings or {}),
+            first=min(numbers),
+            seeds=numbers,
+            seconds=limit,
+            check_determinism=partial(_check_determinism, findable=subject.findable)
+            if check_determinism
+            else None,
+        )
         return _conclude(search, shrinking, directory)
 
 
@@ -193,7 +199,7 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
             divergence = repeats(search.task, min(search.unrepeated), ())
             raise NotDeterministic(f"{doubt}\n{divergence.sentence()}" if divergence else doubt, divergence)
         raise Inconclusive(doubt)
-    extent = search.extent.to_json(space.described)
+    extent = to_json(search.extent.reached(space.described))
     return Simulation(
         search.runs, search.virtual / 1e9, search.steps, search.outcomes, search.milestones, extent
     )

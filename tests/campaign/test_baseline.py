@@ -15,6 +15,7 @@ from splitbrain.campaign.schedule import Schedule
 from splitbrain.campaign.summary import summarise
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.store.run_journals import RunResult
+from tests.fixtures.results import printed
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 PLAN = """
@@ -40,7 +41,7 @@ def night(tmp_path):
             for place in range(40):
                 measured = {"throughput": throughput * random.gauss(1, 0.03), "p99": latency}
                 journal.append(RunResult(number=2 * place, verdict="valid", measured=measured, **fixed))
-        return opened, summarise(opened, NOW.date())
+        return opened, printed(summarise(opened, NOW.date()))
 
     return night
 
@@ -86,12 +87,13 @@ def test_a_limit_that_every_run_misses_is_missed(night):
 @pytest.mark.costly
 def test_the_night_that_writes_a_baseline_is_not_compared_with_itself(night, tmp_path):
     first, _ = night(0, 500)
-    summary = finish(
-        first,
-        Schedule(first.tests, first.plan, 1, 1, monotonic),
-        new_baseline=False,
-        shrink=print,
-        tell=print,
+    summary = printed(
+        finish(
+            first,
+            Schedule(first.tests, first.plan, 1, 1, monotonic),
+            new_baseline=False,
+            tell=print,
+        )
     )
     assert summary["bounds"][0]["state"] == "undecided"
     assert "The bound throughput>=90%: has no earlier campaign" in summary["reason"]
@@ -115,7 +117,7 @@ def test_a_baseline_of_a_release_is_compared_but_never_missed_and_then_replaced(
 def judged(campaign, *runs):
     fixed = {"number": 0, "system": "kv", "started": NOW.isoformat()}
     results = [RunResult(**fixed, **{"verdict": "valid", **run}) for run in runs]
-    return [bound["state"] for bound in judge_bounds(campaign, results)]
+    return [bound["state"] for bound in printed(judge_bounds(campaign, results))]
 
 
 @pytest.mark.costly
@@ -145,6 +147,8 @@ def test_a_test_has_one_baseline_in_every_checkout(tmp_path):
         checkout.mkdir()
         (checkout / "night.toml").write_text(f'{PLAN}plan = "calm.json"')
         (checkout / "calm.json").write_text('{"seed": 0, "duration": 9, "faults": []}')
-        names.append(judge_bounds(open_campaign(checkout / "night.toml", checkout / "store", NOW))[0]["test"])
+        names.append(
+            printed(judge_bounds(open_campaign(checkout / "night.toml", checkout / "store", NOW)))[0]["test"]
+        )
     assert names[0] == names[1]
     assert "--plan calm.json" in names[0]

@@ -9,14 +9,14 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain.campaign.known_rates import has_grown
-from splitbrain.findings.configuration import configuration_of
-from splitbrain.findings.known import Marks
-from splitbrain.findings.marks import Remark, read_remarks
-from splitbrain.findings.outages import outage_id, outage_id_of
-from splitbrain.findings.scope import Failure
 from splitbrain.main import main
 from splitbrain.search import marked_seeds
 from splitbrain.search.marked_seeds import newly_failing
+from splitbrain.store.findings.configuration import configuration_of
+from splitbrain.store.findings.known import Marks
+from splitbrain.store.findings.marks import Remark, read_remarks
+from splitbrain.store.findings.outages import outage_id, outage_id_of
+from splitbrain.store.findings.scope import Failure
 from splitbrain.store.run_journals import RunResult
 from tests.campaign.test_weeks import make_nights_short
 

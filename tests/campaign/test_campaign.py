@@ -17,10 +17,10 @@ from msgspec.structs import replace
 from splitbrain.campaign.execute import keep_record, open_campaign
 from splitbrain.campaign.journal import CampaignJournal, read_runs
 from splitbrain.main import main
+from splitbrain.report.web.site import Site
 from splitbrain.runner.unfinished import await_runs, runs_in
 from splitbrain.store.directory import create_run, is_run
 from splitbrain.store.run_journals import RunResult
-from splitbrain.web.site import Site
 from tests.campaign.tin import let_short_nights_pass
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)

@@ -22,6 +22,7 @@ from splitbrain.main import main
 from splitbrain.report.campaign import CampaignLine
 from splitbrain.store.directory import is_run
 from tests.campaign.tin import let_short_nights_pass
+from tests.fixtures.results import printed
 from tests.plugins.test_loaded_code import write_pot
 from tests.servers.own_servers import dead_port
 
@@ -51,7 +52,7 @@ def test_the_runs_of_a_worker_that_is_lost_are_done_again_and_failures_come_back
     conduct(campaign, jobs=1, cluster=cluster.scheduler_address, progress=lose_a_worker)
     runs = list(read_runs(campaign.folder))
     assert max(Counter(run.number for run in runs).values()) == 1
-    summary = summarise(campaign, NOW.date())
+    summary = printed(summarise(campaign, NOW.date()))
     assert (summary["exit_code"], summary["runs"]) == (0, 60)
     assert summary["findings"]
     assert all(is_run(campaign.store / run.where) for run in runs if run.where)
@@ -104,7 +105,7 @@ def test_an_error_of_dask_while_disconnecting_costs_no_campaign(cluster, tmp_pat
     campaign = open_campaign(tmp_path / "night.toml", tmp_path / "store", NOW)
     conduct(campaign, jobs=1, cluster=cluster.scheduler_address, progress=lambda *_: None)
     assert Client.close is close
-    assert summarise(campaign, NOW.date())["runs"] == 2
+    assert printed(summarise(campaign, NOW.date()))["runs"] == 2
 
 
 @pytest.mark.slow

@@ -13,6 +13,7 @@ from splitbrain.campaign.execute import keep_record, open_campaign
 from splitbrain.campaign.summary import summarise
 from splitbrain.plugins import registry, revisions
 from splitbrain.report.campaign_page import render_campaign_page
+from tests.fixtures.results import printed
 
 pytestmark = pytest.mark.needs("git")
 VOLATILE = Path(__file__).parents[2] / "docs/examples/volatile.py"
@@ -40,7 +41,7 @@ def test_a_page_names_the_commits_since_the_last_night(system):
         now = datetime.now(UTC)
         campaign = open_campaign(Path("night.toml"), Path("store"), now)
         keep_record(campaign._replace(record=replace(campaign.record, ended=now.isoformat())))
-        summary = summarise(campaign, now.date())
+        summary = printed(summarise(campaign, now.date()))
         (campaign.folder / "summary.json").write_text(json.dumps(summary))
     page = render_campaign_page(summary)
     assert f"2 commits to <b>{system.name}</b>" in page

@@ -20,8 +20,8 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain.campaign import this_machine
-from splitbrain.findings.marks import read_remarks
 from splitbrain.main import main
+from splitbrain.store.findings.marks import read_remarks
 from tests.campaign.test_weeks import make_nights_short
 from tests.campaign.tin import write_tin
 

@@ -12,6 +12,7 @@ from splitbrain.campaign.schedule import Schedule
 from splitbrain.campaign.summary import summarise
 from splitbrain.main import main
 from tests.campaign.tin import write_tin
+from tests.fixtures.results import printed
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 NIGHT = """
@@ -29,7 +30,7 @@ def test_no_further_run_counts_once_the_time_is_up_and_the_rest_is_named(tmp_pat
     (tmp_path / "night.toml").write_text(NIGHT)
     campaign = open_campaign(tmp_path / "night.toml", tmp_path / "store", NOW)
     conduct(campaign, jobs=1, progress=lambda _, run: runs.append(run))
-    summary = summarise(campaign, NOW.date())
+    summary = printed(summarise(campaign, NOW.date()))
     assert (sum(map(bool, runs)), summary["exit_code"]) == (1, 2)
     assert sorted(undone["told"] for undone in summary["undone"]) == [
         "enough runs of kv on sim",

@@ -13,8 +13,8 @@ import pytest
 
 from splitbrain.agent.process_tree import descendants
 from splitbrain.campaign import results
-from splitbrain.findings.catalog import findings_of_store
 from splitbrain.main import main
+from splitbrain.store.findings.catalog import findings_of_store
 
 RARE = """
 import os

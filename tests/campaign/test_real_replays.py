@@ -11,9 +11,10 @@ import pytest
 
 from splitbrain.campaign.real_replays import Tried, replays_of_a_night
 from splitbrain.campaign.retests import outcome_of_replays
-from splitbrain.findings.marks import Remark
-from splitbrain.findings.nights import Night
-from splitbrain.findings.replay_rate import ReplayRate, rate_of
+from splitbrain.store.findings.marks import Remark
+from splitbrain.store.findings.nights import Night
+from splitbrain.store.findings.replay_rate import ReplayRate, rate_of
+from tests.fixtures.results import stored
 
 PASSES_OF_A_SERIES = 8
 VIOLATION = {"kind": "CRASH", "summary": "n1 crashed.", "evidence": {}}
@@ -38,7 +39,8 @@ class Team:
         else:
             verdict = {"valid": True}
             series = {"result": "gone", "runs": runs}  # there was a commit, so the code has changed
-        return verdict if seconds is None else {**verdict, "regression": series}
+        series |= {"failed": int(not verdict["valid"]), "before": {"failed": 1, "runs": 1}}
+        return stored(verdict if seconds is None else {**verdict, "regression": series})
 
     def night(self):
         finding = self.finding

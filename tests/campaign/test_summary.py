@@ -15,18 +15,19 @@ from splitbrain.campaign.journal import CampaignJournal, fold_journal
 from splitbrain.campaign.results import finish
 from splitbrain.campaign.schedule import Schedule
 from splitbrain.campaign.summary import summarise
-from splitbrain.findings.catalog import findings_of_store
-from splitbrain.findings.fingerprint import fingerprint, fingerprints
-from splitbrain.findings.marks import change_remark
-from splitbrain.findings.nights import NIGHTS, Night, read_nights, record_nights
-from splitbrain.findings.shapes import SIGNATURE
 from splitbrain.main import main
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
 from splitbrain.report.findings import render_findings
 from splitbrain.search.extent import LEAST_RUNS
+from splitbrain.store.findings.catalog import findings_of_store
+from splitbrain.store.findings.fingerprint import fingerprint, fingerprints
+from splitbrain.store.findings.marks import change_remark
+from splitbrain.store.findings.nights import NIGHTS, Night, read_nights, record_nights
+from splitbrain.store.findings.shapes import SIGNATURE
 from splitbrain.store.run_journals import RunResult
 from tests.campaign.tin import let_short_nights_pass
+from tests.fixtures.results import printed
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 KNOWN = '[[known]]\n{what}\nuntil = {until}\nwhy = "ticket 12"\n'
@@ -66,7 +67,7 @@ def conclude(tmp_path, monkeypatch):
                 }
                 journal.append(RunResult(number=number, **fixed, **fields))
         before(store)
-        return summarise(opened, NOW.date())
+        return printed(summarise(opened, NOW.date()))
 
     return conclude
 
@@ -466,11 +467,11 @@ def test_outages_are_counted_over_the_night_and_are_a_finding_that_can_be_marked
                 run = replace(run, verdict="valid", is_follow_up=True)
             journal.append(run)
     schedule = Schedule(opened.tests, opened.plan, 1, 1, monotonic)
-    summary = finish(opened, schedule, new_baseline=False, shrink=print, tell=print)
+    summary = printed(finish(opened, schedule, new_baseline=False, tell=print))
     (finding,) = findings_of_store(store)
     assert (summary["exit_code"], finding.runs, finding.id in summary["reason"]) == (2, 2, True)
     assert main(["findings", "known", "outage", "--until=2999-01-01", "--store", str(store)]) == 0
-    assert summarise(opened, NOW.date())["exit_code"] == 0
+    assert printed(summarise(opened, NOW.date()))["exit_code"] == 0
 
 
 def test_a_torn_line_costs_no_later_night(tmp_path):

@@ -33,14 +33,14 @@ from hypothesis.stateful import (
 
 from splitbrain.campaign import simulated, this_machine
 from splitbrain.campaign.journal import read_runs
-from splitbrain.findings.nights import read_nights
 from splitbrain.main import main
 from splitbrain.plugins import revisions
-from splitbrain.replay import regression
 from splitbrain.report.campaign import CampaignLine
 from splitbrain.search import known_bugs, marked_seeds
 from splitbrain.search.generate import cases
+from splitbrain.search.replay import regression
 from splitbrain.store.directory import RunDirectory
+from splitbrain.store.findings.nights import read_nights
 from tests.campaign.tin import SYSTEM, let_short_nights_pass
 
 pytestmark = pytest.mark.needs("git")

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from splitbrain.ci.jobs import MASK, RESTORE, STORE
+from splitbrain.campaign.ci.jobs import MASK, RESTORE, STORE
 from splitbrain.main import main
 from tests.end_to_end.service import rule_that_applies
 
@@ -390,7 +390,7 @@ def test_artifacts_expire(written, service, line):
 
 
 def test_a_python_without_wheels_gives_way_unless_the_wheel_needs_it(written, monkeypatch):
-    monkeypatch.setattr("splitbrain.ci.jobs.PYTHON", "3.15")
+    monkeypatch.setattr("splitbrain.campaign.ci.jobs.PYTHON", "3.15")
     job, warnings = written("gitlab", "raft")
     assert "python:3.14-bookworm" in job
     assert "no wheels for 3.15" in warnings

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.ci.jobs import ARCHIVE
+from splitbrain.campaign.ci.jobs import ARCHIVE
 from splitbrain.main import main
 from tests.ci.service_api import TOKEN, serving
 

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
-from splitbrain.replay.file import write_replay
-from splitbrain.replay.replay import record
+from splitbrain.simulation.repetition import record
+from splitbrain.simulation.replay_file import write_replay
 from splitbrain.spec.run_spec import Place, RunSpec, ScriptedOperation
 from tests.diagnosis.planted import REFERENCE, git, plant
 

@@ -9,7 +9,7 @@ import pytest
 
 from splitbrain.faults.plan import Plan
 from splitbrain.main import main
-from splitbrain.replay.file import Expectation, Replay, write_replay
+from splitbrain.simulation.replay_file import Expectation, Replay, write_replay
 from splitbrain.spec.run_spec import Place, RunSpec
 
 HEALTHY = (

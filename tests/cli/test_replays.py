@@ -10,8 +10,8 @@ from msgspec.structs import replace
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.main import main
 from splitbrain.plugins import registry
-from splitbrain.replay.file import write_replay
-from splitbrain.replay.replay import record
+from splitbrain.simulation.repetition import record
+from splitbrain.simulation.replay_file import write_replay
 from splitbrain.spec.record import RunRecord, read_record, write_record
 from splitbrain.spec.run_spec import RunSpec, ScriptedOperation, places
 from splitbrain.store.directory import RunDirectory

@@ -18,25 +18,26 @@ from splitbrain.campaign.matrix import searches as matrix_searches
 from splitbrain.campaign.matrix import summary as matrix_summary
 from splitbrain.campaign.matrix.matrix import Column, searches
 from splitbrain.campaign.matrix.targets import targets
-from splitbrain.conclusion.tally import Tally
-from splitbrain.diagnosis.bisect import search as bisect_search
-from splitbrain.diagnosis.bisect.revision_runs import Shown
-from splitbrain.diagnosis.bisect.suspects import Commit, Suspects
-from splitbrain.mutate import search as mutate_search
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.regression import Regression
-from splitbrain.replay.replay import repeat
+from splitbrain.judging.conclusion.tally import Tally
 from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.crash_points import CrashSearch, scenario
+from splitbrain.search.diagnosis.bisect import search as bisect_search
+from splitbrain.search.diagnosis.bisect.revision_runs import Shown
+from splitbrain.search.diagnosis.bisect.suspects import Commit, Suspects
 from splitbrain.search.explore import explore
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.search.generate.space import Limits, open_space
+from splitbrain.search.mutate import search as mutate_search
 from splitbrain.search.real import space as real_space
 from splitbrain.search.real.cases import RealCase
 from splitbrain.search.real.search import CaseRun, Progress
 from splitbrain.search.real.verdict import verdict_of as verdict_of_real
+from splitbrain.search.replay.regression import Regression
+from splitbrain.search.results import ViolatedKind
 from splitbrain.search.task import Task
 from splitbrain.search.verdict import verdict_of, verdict_of_crashes
+from splitbrain.simulation.repetition import repeat
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.store.run_journals import RunResult
 from splitbrain.sweep.grid import Crash, Experiment, Grid, Result
 from splitbrain.sweep.verdict import verdict_of_sweep
@@ -96,12 +97,12 @@ def searched(defect, monkeypatch):
 
 
 def simulated_search(defect, monkeypatch, _folder):
-    return verdict_of(searched(defect, monkeypatch), {})["valid"] is True
+    return verdict_of(searched(defect, monkeypatch), {}).valid is True
 
 
 def every_crash(defect, _monkeypatch, _folder):
     case = scenario(open_space("kv", defect.bugs, Limits()))
-    return verdict_of_crashes(CrashSearch(case, LEAST_RUNS, defect.tally, (), 1.0), {})["valid"] is True
+    return verdict_of_crashes(CrashSearch(case, LEAST_RUNS, defect.tally, (), 1.0), {}).valid is True
 
 
 def real_runs(defect):
@@ -114,7 +115,7 @@ def real_runs(defect):
 
 
 def real_search(defect, _monkeypatch, _folder):
-    return verdict_of_real(*real_runs(defect), 0)["valid"] is True
+    return verdict_of_real(*real_runs(defect), 0).valid is True
 
 
 def sweep(defect, _monkeypatch, _folder):
@@ -128,7 +129,7 @@ def sweep(defect, _monkeypatch, _folder):
     steps = SimpleNamespace(doubts=[], remarks=[], learned_from=[], faults={}, tiers=())
     steps.extent = steps.caveats = steps.doubts_on = steps.messages = lambda _: ""
     swept = SimpleNamespace(grid=Grid(digest="", experiments=trials), steps=steps, is_learning=False)
-    return verdict_of_sweep(space, swept, progress)["valid"] is True
+    return verdict_of_sweep(space, swept, progress, Path()).valid is True
 
 
 def campaign(defect, monkeypatch, folder):
@@ -140,23 +141,26 @@ def campaign(defect, monkeypatch, folder):
         journal.append(RunResult(number=1, system="kv", started="", verdict="invalid"))  # the canary
         for run in defect.runs:
             journal.append(replace(run, number=2 * run.seed))
-    return campaign_summary.summarise(opened, NOW.date(), interrupted=defect.is_interrupted)["valid"] is True
+    return campaign_summary.summarise(opened, NOW.date(), interrupted=defect.is_interrupted).valid is True
 
 
 def bug_matrix(defect, monkeypatch, folder):
     """The defect is the control's, and a missed bug is that of the search for it."""
     control = verdict_of(searched(Defect(defect.fields, defect.is_interrupted), monkeypatch), {})
-    violation = {"kind": "LIN", "summary": "A write was lost.", "replay": None}
-    hit = control if defect.bugs else {"valid": False, "reason": "", "runs": 1, "violations": [violation]}
+    violation = ViolatedKind(
+        kind="LIN", summary="A write was lost.", runs=1, seeds=(0,), file=None, replay=None
+    )
+    hit = control if defect.bugs else replace(control, valid=False, runs=1, violations=(violation,))
 
-    def subcommand(words, *_):
-        return SimpleNamespace(wait=lambda: hit if "--bug" in words else control)
+    def child(call, *_):
+        options, _store = call.args
+        return SimpleNamespace(wait=lambda: hit if options.bugs else control)
 
-    monkeypatch.setattr(matrix_searches, "Subcommand", subcommand)
+    monkeypatch.setattr(matrix_searches, "Child", child)
     chosen = targets(["kv"], [BUG])
     columns = [Column("sim")]
     found = [matrix_searches.carry_out(search, folder, 1) for search in searches(chosen, columns)]
-    return matrix_summary.summarise(chosen, columns, found, cut_short=False)["valid"] is True
+    return matrix_summary.summarise(chosen, columns, found, cut_short=False).valid is True
 
 
 def mutate(defect, monkeypatch, _folder):

@@ -2,10 +2,11 @@
 
 import pytest
 
-from splitbrain.conclusion.summary import conclude_runs
-from splitbrain.conclusion.tally import Tally
-from splitbrain.findings.outages import outage_id
+from splitbrain.judging.conclusion.summary import conclude_runs
+from splitbrain.judging.conclusion.tally import Tally
+from splitbrain.store.findings.outages import outage_id
 from splitbrain.store.run_journals import RunResult
+from tests.fixtures.results import stored
 
 
 def repeated(seed, rate=60, **outage):
@@ -59,7 +60,9 @@ def failed(seed, kind="LIN", *, has_outage=True, **fields):
     """Return a real run with a violation, which may have had an outage too."""
     verdict = {"valid": False, "reason": "Lost.", "violations": [{"kind": kind}]}
     verdict["context"] = {"outage": {"during": []}} if has_outage else {}
-    return RunResult(system="db", started="", seed=seed, **fields).with_verdict(verdict, "db-lin-3f9a2c")
+    return RunResult(system="db", started="", seed=seed, **fields).with_verdict(
+        stored(verdict), "db-lin-3f9a2c"
+    )
 
 
 @pytest.mark.parametrize(("kind", "doubts"), [("LIN", 1), ("CRASH", 0), ("LIVE", 0)])

@@ -10,8 +10,8 @@ from math import ceil
 from pathlib import Path
 from random import Random
 
-from splitbrain.diagnosis.bisect.search import LEARNING_FAILURES, MIN_CONFIDENCE
-from splitbrain.diagnosis.bisect.suspects import Commit, Suspects
+from splitbrain.search.diagnosis.bisect.search import LEARNING_FAILURES, MIN_CONFIDENCE
+from splitbrain.search.diagnosis.bisect.suspects import Commit, Suspects
 
 STORE = '''
 """A durable store of one node."""

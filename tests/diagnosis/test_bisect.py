@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from splitbrain.diagnosis.bisect.suspects import Commit, Suspects
+from splitbrain.search.diagnosis.bisect.suspects import Commit, Suspects
 from tests.diagnosis.planted import noisy_search
 
 

@@ -5,14 +5,14 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.diagnosis.cause.curves import Curve, Share, never_falling
-from splitbrain.diagnosis.cause.futures import KINDS, another_chance, future
-from splitbrain.diagnosis.cause.search import STEPS, find_cause, step_times
 from splitbrain.errors import UsageError
-from splitbrain.replay.file import read_replay
 from splitbrain.report.cause import cause_to_json, render_cause
 from splitbrain.report.cause_events import decisions
+from splitbrain.search.diagnosis.cause.curves import Curve, Share, never_falling
+from splitbrain.search.diagnosis.cause.futures import KINDS, another_chance, future
+from splitbrain.search.diagnosis.cause.search import STEPS, find_cause, step_times
 from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from tests.simulation.failing_cases import LOST_WRITE, STALE_READ

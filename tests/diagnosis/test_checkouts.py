@@ -4,13 +4,13 @@ from contextlib import contextmanager
 
 import pytest
 
-from splitbrain.diagnosis.bisect.search import Answer
-from splitbrain.diagnosis.bisect.tree import commits_between, release_before
-from splitbrain.diagnosis.bisect.worktree import linked_worktree
 from splitbrain.errors import UsageError
 from splitbrain.plugins import revisions
 from splitbrain.plugins.build_commands import build
 from splitbrain.report.bisect import render_bisection
+from splitbrain.search.diagnosis.bisect.search import Answer
+from splitbrain.search.diagnosis.bisect.tree import commits_between, release_before
+from splitbrain.search.diagnosis.bisect.worktree import linked_worktree
 from tests.diagnosis.planted import git, plant
 
 pytestmark = pytest.mark.needs("git")

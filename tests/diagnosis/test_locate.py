@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.diagnosis.cause.executed import execute, is_own
-from splitbrain.diagnosis.cause.locate import trace_lines
-from splitbrain.replay.detect import is_replay_file
-from splitbrain.replay.file import read_replay
 from splitbrain.report.source_lines import deciding, story_of_run
+from splitbrain.search.diagnosis.cause.executed import execute, is_own
+from splitbrain.search.diagnosis.cause.locate import trace_lines
+from splitbrain.search.replay.detect import is_replay_file
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.replay import real_failure
+from splitbrain.search.replay import real_failure
 from splitbrain.testing import Cluster, Inconclusive, ViolationFound, replay
 from tests.servers.test_runs import plan, splitbrain
 

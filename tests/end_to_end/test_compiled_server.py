@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from splitbrain.findings.replay_rate import CLEAN_NIGHTS
+from splitbrain.store.findings.replay_rate import CLEAN_NIGHTS
 from tests.end_to_end.compiled_server import ADAPTER, REGRESSION, write_server
 from tests.end_to_end.desk import Desk, commands_in
 from tests.end_to_end.service import Service

@@ -11,7 +11,7 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from splitbrain.findings.replay_rate import CLEAN_NIGHTS
+from splitbrain.store.findings.replay_rate import CLEAN_NIGHTS
 from tests.end_to_end.desk import DURABLE, NODE, Desk, commands_in, write_system
 from tests.end_to_end.service import Service
 

@@ -4,8 +4,8 @@ import pytest
 
 from splitbrain.faults.base import faults_like
 from splitbrain.faults.kinds.process import Blackout, Kill, Pause
-from splitbrain.findings.scope import groups_of
 from splitbrain.plugins import registry
+from splitbrain.store.findings.scope import groups_of
 
 
 class PauseAll(Pause):

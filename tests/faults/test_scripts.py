@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
-from splitbrain.shrink.real import PlanShrinker
+from splitbrain.search.shrink.real import PlanShrinker
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve

@@ -8,8 +8,8 @@ import pytest
 
 from splitbrain.agent.exits import BACKTRACE, excerpt
 from splitbrain.agent.servers.backtrace import allow_core_dumps, backtrace
-from splitbrain.findings.crashes import cause_of
-from splitbrain.findings.fingerprint import broader_ids, fingerprint
+from splitbrain.store.findings.crashes import cause_of
+from splitbrain.store.findings.fingerprint import broader_ids, fingerprint
 
 C = """#include <assert.h>
 int *table;

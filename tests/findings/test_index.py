@@ -10,10 +10,10 @@ from datetime import date
 
 import pytest
 
-from splitbrain.findings.catalog import findings_of_store
-from splitbrain.findings.index import INDEX, Index, Query
-from splitbrain.findings.marks import change_remark
 from splitbrain.main import main
+from splitbrain.store.findings.catalog import findings_of_store
+from splitbrain.store.findings.index import INDEX, Index, Query
+from splitbrain.store.findings.marks import change_remark
 from splitbrain.store.run_journals import RunResult, record_runs
 
 LATER = 2**62

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.conclusion.stored import record_conclusion
-from splitbrain.findings.catalog import findings_of_store
-from splitbrain.findings.marks import change_remark_in, read_remarks
+from splitbrain.judging.conclusion.stored import record_conclusion
 from splitbrain.main import main
+from splitbrain.store.findings.catalog import findings_of_store
+from splitbrain.store.findings.marks import change_remark_in, read_remarks
 
 VOLATILE = f"{Path(__file__).parents[2]}/docs/examples/volatile.py:Volatile"
 STORE = Path("store")

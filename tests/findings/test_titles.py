@@ -6,13 +6,13 @@ import pytest
 
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.result import CheckResult, Violation
-from splitbrain.findings.fingerprint import fingerprint, title_of_run
-from splitbrain.findings.titles import BY_KIND, best_title, title_of
 from splitbrain.histories import build_history
 from splitbrain.judging.symptoms import with_symptoms
 from splitbrain.migrations.findings import as_stale_read, current_id
 from splitbrain.plugins import registry
 from splitbrain.report.verdict import render_verdict
+from splitbrain.store.findings.fingerprint import fingerprint, title_of_run
+from splitbrain.store.findings.titles import BY_KIND, best_title, title_of
 from splitbrain.verdict import KINDS, conclude
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.idle.restarts import needs_true_time
+from splitbrain.servers.idle.restarts import needs_true_time
 from tests.judging.stories import incarnation, killed, node, ns
 
 FAILED = incarnation(6, 7, restarts=True)

@@ -10,10 +10,10 @@ import pytest
 
 import splitbrain
 from splitbrain.errors import UsageError
-from splitbrain.idle import waits
 from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.space import open_space
+from splitbrain.servers.idle import waits
 from splitbrain.support.server_settings import SKIP_IDLE, skip_idle_seconds
 from splitbrain.systems.contract import SECOND
 from tests.servers.test_runs import splitbrain as command

@@ -20,9 +20,10 @@ from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.real import follow_up, search
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
-from splitbrain.support.subcommand import Subcommand
+from splitbrain.support.child import Child
 from splitbrain.systems.contract import SECOND
 from splitbrain.verdict import SanityCheck, conclude
+from tests.fixtures.results import printed, stored
 from tests.judging.model import NEEDED, RECOVERY, STARTUP, TICK, Cluster, Defect, Modelled, Run
 
 FAULTS = ("kill", "pause")
@@ -134,7 +135,7 @@ class TimedRun(Run):
 
 
 class Machine:
-    """Has the clock, and stands in for the methods of `Subcommand`."""
+    """Has the clock, and stands in for the methods of `Child`."""
 
     def __init__(self, world):
         self.world = world
@@ -144,7 +145,7 @@ class Machine:
     def sleep(self, _seconds):
         self.now += 0.5
 
-    def start(self, process, _words, store, *_):
+    def start(self, process, _function, store, *_):
         plan = json.loads((store / "plan.json").read_text())
         process.store = store
         # A control lasts until it is interrupted.
@@ -160,25 +161,26 @@ class Machine:
             run = TimedRun(self.world, run.plan, run.began, self.now - run.began)
         folder.mkdir(parents=True)
         self.runs[folder] = run
-        return run.judged(folder).to_json()
+        return stored(run.judged(folder).to_json())
 
     def judge_again(self, directory):
         has_served_beside = second_run_of(directory).served_beside
-        return self.runs[directory.path].judged(directory.path, has_served_beside=has_served_beside)
+        verdict = self.runs[directory.path].judged(directory.path, has_served_beside=has_served_beside)
+        directory.write("verdict.json", verdict.to_json())
 
     def install(self, patch):
         patch.setattr(search, "monotonic", lambda: self.now)
         patch.setattr(search, "sleep", self.sleep)
         patch.setattr(follow_up, "judge_and_keep", self.judge_again)
         methods = {
-            "__init__": lambda process, *arguments: self.start(process, *arguments),  # noqa: PLW0108  to be bound
+            "__init__": lambda process, *arguments, **_: self.start(process, *arguments),
             "interrupt": lambda _process: None,
             "poll": lambda process: process.wait() if self.has_ended(process.run) else None,
-            "wait": lambda process: process.stopped_verdict(),
-            "stopped_verdict": lambda process: self.verdict(process),  # noqa: PLW0108  as above
+            "wait": lambda process: process.stop(),
+            "stop": lambda process: self.verdict(process),  # noqa: PLW0108  to be bound
         }
         for name, method in methods.items():
-            patch.setattr(Subcommand, name, method)
+            patch.setattr(Child, name, method)
 
 
 def modelled_space(folder):
@@ -195,7 +197,7 @@ def searched(space, world, *, keep_going=False):
             lambda now: bool(now.findings) and not keep_going
         )
     return (
-        verdict_of(space, progress, world.seed),
+        printed(verdict_of(space, progress, world.seed)),
         progress,
         any(run.had_outage for run in machine.runs.values()),
     )

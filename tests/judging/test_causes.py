@@ -10,15 +10,17 @@ from hypothesis import strategies as st
 
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.findings import catalog
-from splitbrain.findings.fingerprint import fingerprints
-from splitbrain.findings.index import Index
 from splitbrain.histories import build_history
 from splitbrain.judging.remarks.disk_faults import last_strike, remarks_on_strikes
 from splitbrain.judging.signatures import first_in_time
 from splitbrain.main import main
 from splitbrain.report.real_search import render_shrunk
-from splitbrain.shrink.files import harmful_files
+from splitbrain.search.real.results import Shrunk
+from splitbrain.search.shrink.files import harmful_files
+from splitbrain.store.findings import catalog
+from splitbrain.store.findings.fingerprint import fingerprints
+from splitbrain.store.findings.index import Index
+from splitbrain.support.documents import typed
 
 
 def cut(name, time, *files):
@@ -68,7 +70,7 @@ def test_a_shrink_of_power_cuts_says_if_it_found_no_file(on_ext4, files, is_open
     size = {"faults": 1, "seconds": 3}
     plan = {"kind": "LIN", "faults": [], "before": size, "after": size, "reduced": False, "complete": False}
     runs = {"runs": 3, "repeated": True, "original": (3, 3), "failed": 3, "of": 3}
-    text = render_shrunk({**plan, **runs, "on_ext4": on_ext4, "harmful_files": files})
+    text = render_shrunk(typed(Shrunk, {**plan, **runs, "on_ext4": on_ext4, "harmful_files": files}))
     assert ("No file's lost data was shown" in text) is is_open
 
 

@@ -6,11 +6,10 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.backends.sim.environment import USUAL
-from splitbrain.conclusion.summary import about_longest_outage
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.faults.plan import Plan, PlannedFault
-from splitbrain.findings.known import NO_MARKS
 from splitbrain.judging.administration import check_administration
+from splitbrain.judging.conclusion.summary import about_longest_outage
 from splitbrain.judging.log_growth import check_log_growth
 from splitbrain.main import main
 from splitbrain.search.generate.cases import draw
@@ -18,12 +17,14 @@ from splitbrain.search.generate.space import Limits
 from splitbrain.search.tally import SearchResult
 from splitbrain.search.task import IN_A_FURTHER_CASE, Task, worst_of
 from splitbrain.search.verdict import verdict_of
+from splitbrain.store.findings.known import NO_MARKS
 from splitbrain.store.run_journals import RunResult
 from splitbrain.systems import Role
 from splitbrain.systems.contract import Member
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.properties import NodeNote, Run
+from tests.fixtures.results import printed, stored
 from tests.systems.one_node import OneNode
 
 
@@ -121,7 +122,7 @@ def test_a_pass_names_the_outage_of_a_leader_that_clients_could_not_reach(tmp_pa
     # A search names the longest of its runs' outages.
     shorter = RunResult(system="raft", started="", seed=2, excused_outage=(4.0, "It was short."))
     named = about_longest_outage(
-        [RunResult(system="raft", started="", seed=1).with_verdict(verdict), shorter]
+        [RunResult(system="raft", started="", seed=1).with_verdict(stored(verdict)), shorter]
     )
     assert named.partition("with seed 1: ")[2] in verdict["remarks"]
 
@@ -137,7 +138,7 @@ def test_a_simulated_search_names_the_longest_outage_of_its_runs():
         case = replace(calm, seed=seed, plan=Plan(seed, 12.0, faults=(kill,)))
         search.add(task.run(space, {}, seed, case))
     assert search.longest_outage.excused_outage[0] == pytest.approx(9, abs=1)
-    named = verdict_of(search, {})["longest_outage"]
+    named = printed(verdict_of(search, {}))["longest_outage"]
     assert named.startswith("In a run of kv with seed 1: ")
     assert "because too few nodes were up" in named
 

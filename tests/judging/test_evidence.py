@@ -8,9 +8,9 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.backends.sim.overrides import CrashPoint
-from splitbrain.conclusion.summary import conclude_runs
-from splitbrain.conclusion.tally import Tally
 from splitbrain.faults.plan import Plan, PlannedFault
+from splitbrain.judging.conclusion.summary import conclude_runs
+from splitbrain.judging.conclusion.tally import Tally
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate

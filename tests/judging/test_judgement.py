@@ -6,8 +6,8 @@ import pytest
 
 from splitbrain.backends.incarnations import KILL
 from splitbrain.checkers.result import CheckResult, Violation
-from splitbrain.conclusion.doubts import doubts_about
-from splitbrain.conclusion.tally import Tally, Undecided
+from splitbrain.judging.conclusion.doubts import doubts_about
+from splitbrain.judging.conclusion.tally import Tally, Undecided
 from splitbrain.judging.remarks.not_tested import coverage_of_faults
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track
 from splitbrain.judging.rules.hits import misses

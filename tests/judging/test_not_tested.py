@@ -8,7 +8,6 @@ from msgspec.structs import replace
 import splitbrain
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.workloads.sets import LOST, MISSING
-from splitbrain.idle.remarks import remarks_on_idle_time
 from splitbrain.judging.remarks.final_reads import unless_one_node_was_read
 from splitbrain.judging.remarks.not_tested import (
     coverage_of_faults,
@@ -22,6 +21,7 @@ from splitbrain.judging.rules.sanity_checks import sanity_checks
 from splitbrain.plugins import registry
 from splitbrain.report.tested import exposure_in_words, not_tested_in_words
 from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.servers.idle.remarks import remarks_on_idle_time
 from splitbrain.systems.properties import NodeNote
 from splitbrain.systems.system import Leader, NotePattern
 from tests.judging.stories import Store, asked, ending, facts, fault, node, ns

@@ -11,8 +11,10 @@ from hypothesis import strategies as st
 from splitbrain.report.real_search import render_search
 from splitbrain.search.real.essentials import NO_VARIATIONS
 from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.results import RealVerdict
 from splitbrain.search.real.runs import Capacity
 from splitbrain.search.real.search import Budget
+from splitbrain.support.documents import typed
 from tests.judging.model import NEEDED
 from tests.judging.searches import FAULTS, World, modelled_space, searched
 
@@ -93,7 +95,7 @@ def test_an_outage_on_a_busy_machine_is_proved_beside_a_run_without_faults(space
 def test_an_outage_that_the_machine_caused_is_cleared_and_the_pass_tells_of_it(space):
     verdict, _, _ = searched(space, World(overload=(6, 20), budget=Budget(runs=2, jobs=1)))
     assert ends(verdict) == (True, [("cleared", 1)])
-    assert "1 run had an outage, but passed" in render_search(verdict)
+    assert "1 run had an outage, but passed" in render_search(typed(RealVerdict, verdict))
     assert "That is a short search. For 30 runs" in verdict["reason"]
 
 
@@ -108,7 +110,7 @@ def test_only_runs_on_a_calm_machine_count_towards_another_cluster(space, monkey
 def test_a_search_that_ends_with_a_suspicion_says_how_to_settle_it(space):
     verdict, _, _ = searched(space, World("hangs", gateways=1, is_busy=True, budget=Budget(runs=1, jobs=1)))
     assert ends(verdict) == ("unknown", [("open", 0)])
-    assert "settle: splitbrain run " in render_search(verdict)
+    assert "settle: splitbrain run " in render_search(typed(RealVerdict, verdict))
 
 
 @pytest.mark.slow
@@ -128,4 +130,4 @@ def test_an_error_of_ours_does_not_cost_a_search_its_findings(space, monkeypatch
     monkeypatch.setattr(RandomCases, method, broken)
     verdict, _, _ = searched(space, World("segfaults", budget=Budget(runs=3, jobs=1)), keep_going=True)
     assert (verdict["valid"], verdict["runs"]) == (False, runs)
-    assert "IndexError" in render_search(verdict)
+    assert "IndexError" in render_search(typed(RealVerdict, verdict))

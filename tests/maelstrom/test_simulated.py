@@ -10,12 +10,12 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.maelstrom.system import WORKLOADS
-from splitbrain.replay.file import read_replay, write_replay
-from splitbrain.replay.replay import record, repeat
 from splitbrain.search.generate.cases import draw, survey
 from splitbrain.search.generate.space import Limits, open_space
-from splitbrain.shrink.shrinker import shrink
+from splitbrain.search.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.repetition import record, repeat
+from splitbrain.simulation.replay_file import read_replay, write_replay
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.record import read_record
 from splitbrain.spec.resolve import resolve

@@ -4,8 +4,8 @@ from collections import Counter
 
 import pytest
 
-from splitbrain.mutate.mutants import mutants_of
 from splitbrain.plugins import registry
+from splitbrain.search.mutate.mutants import mutants_of
 from splitbrain.systems import is_majority
 
 

@@ -12,7 +12,7 @@ import pytest
 ROOT = Path(__file__).parents[2]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 ONLY_WITH = {
-    "servers": ("harness/servers/", "harness/running/adapters/"),
+    "servers": ("harness/servers/", "harness/servers/running/adapters/"),
     "dask": ("harness/campaign/",),
     "solver": ("checkers/isolation/",),
 }

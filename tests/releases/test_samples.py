@@ -9,9 +9,9 @@ from http import HTTPStatus
 import pytest
 
 from splitbrain.faults.plan import read_plan
-from splitbrain.findings.marks import read_remarks
-from splitbrain.running.settings import COMMANDS, _faults
-from splitbrain.web.site import Site
+from splitbrain.report.web.site import Site
+from splitbrain.servers.running.settings import COMMANDS, _faults
+from splitbrain.store.findings.marks import read_remarks
 from tests.releases.forking import forking
 from tests.releases.samples import RELEASES, TOP, history_of, samples_in, unpacked
 

@@ -9,11 +9,11 @@ from msgspec.structs import replace
 
 from splitbrain.main import main
 from splitbrain.plugins import registry
-from splitbrain.replay import regression
-from splitbrain.replay.file import read_replay, write_replay
-from splitbrain.replay.regression import retest
-from splitbrain.replay.replay import record, repeat
 from splitbrain.report.verdict import render_verdict
+from splitbrain.search.replay import regression
+from splitbrain.search.replay.regression import retest
+from splitbrain.simulation.repetition import record, repeat
+from splitbrain.simulation.replay_file import read_replay, write_replay
 from splitbrain.systems import Node
 from splitbrain.testing import Inconclusive, ViolationFound, replay
 from tests.campaign.tin import failing_cases, write_tin
@@ -91,7 +91,7 @@ def test_a_search_that_is_cut_short_is_no_pass(capsys):
 
 @pytest.mark.costly
 def test_a_crash_that_no_longer_strikes_is_no_pass(tmp_path, monkeypatch):
-    monkeypatch.setattr("splitbrain.replay.regression.MAX_RUNS", 150)
+    monkeypatch.setattr("splitbrain.search.replay.regression.MAX_RUNS", 150)
     replayed = read_replay(REPLAYS / "two-phase-commit-decision-not-logged.json")
     [point] = replayed.case.crash_points
     case = replace(replayed.case, crash_points=(replace(point, ordinal=1_000),))

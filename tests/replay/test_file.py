@@ -10,7 +10,7 @@ from splitbrain.backends.sim.environment import Environment, Network
 from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
-from splitbrain.replay.file import (
+from splitbrain.simulation.replay_file import (
     Expectation,
     Replay,
     pretty,

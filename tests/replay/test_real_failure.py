@@ -15,15 +15,15 @@ from splitbrain.agent.servers.imported import imported_files
 from splitbrain.backends.events import DiskPoint
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
-from splitbrain.findings.catalog import findings_of_store
 from splitbrain.main import main
 from splitbrain.plugins import allowed_code, registry
-from splitbrain.replay.moved_calls import Aims
-from splitbrain.replay.real_failure import Rate, passes_needed, repeat_failure
-from splitbrain.replay.simulated_run import keep_case
+from splitbrain.search.replay.moved_calls import Aims
+from splitbrain.search.replay.real_failure import Rate, passes_needed, repeat_failure
+from splitbrain.simulation.stored_run import keep_case
 from splitbrain.spec.code_identity import CodeIdentity, identify
 from splitbrain.spec.record import stored_record, write_record
 from splitbrain.store.directory import RunDirectory
+from splitbrain.store.findings.catalog import findings_of_store
 from splitbrain.verdict import SanityCheck, Verdict
 from tests.campaign.test_weeks import make_nights_short
 from tests.campaign.tin import failing_cases, write_tin
@@ -64,7 +64,11 @@ ok = '^ok$'
 
 
 def test_a_rarer_failure_needs_more_passes():
-    assert [passes_needed(Rate(*rate)) for rate in ((5, 6), (1, 1), (3, 10))] == [8, 13, 21]
+    assert [passes_needed(Rate(failed=failed, runs=runs)) for failed, runs in ((5, 6), (1, 1), (3, 10))] == [
+        8,
+        13,
+        21,
+    ]
 
 
 def test_only_what_was_named_for_an_own_run_may_be_edited(tmp_path, monkeypatch):
@@ -99,7 +103,13 @@ def test_a_failure_is_gone_only_after_an_edit_and_enough_passes(tmp_path):
     def answer(repetition):
         """Let one real run stand for all repetitions."""
         found = repeat_failure(failed, lambda: repetition, print)
-        return found.result, found.verdict.exit_code, tuple(found.now), tuple(found.before)
+        now = found.repetitions
+        return (
+            now.result,
+            found.verdict.exit_code,
+            (now.failed, now.runs),
+            (now.before.failed, now.before.runs),
+        )
 
     (tmp_path / "server.py").write_text(SERVER)
     (tmp_path / "db.toml").write_text(

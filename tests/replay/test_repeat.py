@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import PlannedFault, Trigger
-from splitbrain.replay.replay import check_case, record, repeat, verdict_of
+from splitbrain.simulation.repetition import check_case, record, repeat, verdict_of
 from splitbrain.spec.resolve import resolve
 from splitbrain.spec.run_spec import Place, ScriptedOperation
 from tests.simulation.failing_cases import LOST_WRITE, STALE_READ

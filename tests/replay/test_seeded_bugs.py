@@ -15,8 +15,8 @@ from pathlib import Path
 import pytest
 
 from splitbrain.plugins import registry
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.replay import repeat
+from splitbrain.simulation.repetition import repeat
+from splitbrain.simulation.replay_file import read_replay
 
 FILES = sorted(Path(__file__).parents[1].glob("replays/*.json"))
 SYSTEMS = registry.names("systems")

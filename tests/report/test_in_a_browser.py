@@ -16,8 +16,8 @@ from pathlib import Path
 import pytest
 
 from splitbrain.main import main
-from splitbrain.web.server import Server
-from splitbrain.web.site import Site
+from splitbrain.report.web.server import Server
+from splitbrain.report.web.site import Site
 
 playwright = pytest.importorskip("playwright.sync_api", reason="needs the package playwright")
 CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import io
+import sys
 
-from splitbrain.cli.shrink import Progress
 from splitbrain.report.campaign import CampaignLine
 from splitbrain.report.explore import ExplorationLine
 from splitbrain.report.progress import LiveLine
+from splitbrain.report.search_progress import SearchProgress
 
 
 class Terminal(io.StringIO):
@@ -99,7 +100,7 @@ def test_a_run_without_updates_writes_nothing():
 
 
 def test_one_rerun_is_counted_in_the_singular(capsys):
-    Progress().futures(1, 0.0)
+    SearchProgress(sys.stderr).futures(1, 0.0)
     assert "1 rerun in 0 s" in capsys.readouterr().err
 
 

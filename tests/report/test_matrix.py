@@ -2,9 +2,12 @@
 
 import pytest
 
+from splitbrain.campaign.matrix.page import render_matrix_page
+from splitbrain.campaign.matrix.report import render_matrix
+from splitbrain.campaign.matrix.results import Matrix
 from splitbrain.report.coverage import reached_under, render_coverage
-from splitbrain.report.matrix import render_matrix
-from splitbrain.report.matrix_page import render_matrix_page
+from splitbrain.support.documents import typed
+from tests.fixtures.results import OF_MANY_RUNS
 
 
 def cell(result, **more):
@@ -52,13 +55,13 @@ def matrix():
         "bugs": [bug("hard", cell("survived")), bug("easy", FOUND)],
         "controls": [alarm],
         "coverage": {"store": COVERAGE},
-        "interrupted": False,
+        **OF_MANY_RUNS,
     }
 
 
 def test_text_shows_survivors_first_and_what_would_have_detected_them(matrix, monkeypatch):
     monkeypatch.setenv("COLUMNS", "100")
-    lines = render_matrix(matrix).splitlines()
+    lines = render_matrix(typed(Matrix, matrix)).splitlines()
     rows = [line for line in lines if line.startswith("store ")]
     assert "SURVIVED" in rows[0]
     assert "none of LIN, LC" in rows[0]
@@ -67,33 +70,35 @@ def test_text_shows_survivors_first_and_what_would_have_detected_them(matrix, mo
 
 
 def test_text_tells_of_each_control_that_failed_how_to_see_it_again(matrix):
-    text = render_matrix(matrix)
+    text = render_matrix(typed(Matrix, matrix))
     assert "store without a bug, on local under the plan of hard: LIN: k0 is stale." in text
     assert "splitbrain replay run" in text
 
 
 def test_text_says_what_each_system_never_did(matrix):
     (row,) = [
-        line for line in render_matrix(matrix, verbose=True).splitlines() if "snapshot, log.truncate" in line
+        line
+        for line in render_matrix(typed(Matrix, matrix), verbose=True).splitlines()
+        if "snapshot, log.truncate" in line
     ]
     assert row.split()[:7] == ["store", "1", "of", "2", "1", "of", "2"]
 
 
 def test_text_ends_with_its_limits_and_a_longer_search_for_a_survivor(matrix):
-    *_, limits, commands = render_matrix(matrix).split("\n\n")
+    *_, limits, commands = render_matrix(typed(Matrix, matrix)).split("\n\n")
     assert limits == "Some steps of the protocol of store never ran; --verbose lists them."
     assert commands.endswith("next:   splitbrain explore store --bug hard --time-limit 600")
 
 
 def test_several_tries_are_told_as_a_rate(matrix):
     matrix["bugs"][1]["cells"] = [{**FOUND, "tries": 20, "found": 18, "failures": 18}]
-    text = render_matrix(matrix)
+    text = render_matrix(typed(Matrix, matrix))
     assert "found 18 of 20" in text
     assert "24.39 in 1,000" in text
 
 
 def test_the_page_escapes_what_others_wrote_and_loads_nothing(matrix):
-    page = render_matrix_page(matrix)
+    page = render_matrix_page(typed(Matrix, matrix))
     assert "&lt;b&gt;forgets&lt;/b&gt;" in page
     assert "<b>forgets" not in page
     assert "http" not in page.replace("http-equiv", "")
@@ -119,4 +124,4 @@ def test_a_milestone_that_the_counted_runs_missed_is_not_called_unreached():
 
 
 def test_the_kinds_in_the_table_are_spelt_out(matrix):
-    assert "\nLIN = not linearizable\n" in render_matrix(matrix) + "\n"
+    assert "\nLIN = not linearizable\n" in render_matrix(typed(Matrix, matrix)) + "\n"

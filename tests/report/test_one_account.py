@@ -9,12 +9,12 @@ from markupsafe import Markup
 
 from splitbrain import load_history
 from splitbrain.checkers.result import CheckResult, Violation
-from splitbrain.findings.fingerprint import fingerprint
 from splitbrain.main import main
 from splitbrain.report.issue.escaping import code, code_in_table, text
 from splitbrain.report.issue.folder import ISSUE
 from splitbrain.report.issue.markdown import _table_row
 from splitbrain.report.witness.view import WitnessEvent
+from splitbrain.store.findings.fingerprint import fingerprint
 from splitbrain.verdict import Verdict, conclude
 from tests.histories.record_failures import FOLDER as FAILURES
 from tests.report.test_causes import ISOLATED, done, store, written

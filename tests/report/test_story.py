@@ -6,12 +6,12 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain import check
-from splitbrain.report.documents import typed
-from splitbrain.report.documents.evidence import StoredViolation
 from splitbrain.report.story.build import Recorded, story_of, tell
 from splitbrain.report.story.notes import leader_rows
 from splitbrain.report.witness.text import MAX_FAULT_ROWS, render_witness
 from splitbrain.report.witness.view import witness_of
+from splitbrain.store.evidence import StoredViolation
+from splitbrain.support.documents import typed
 from splitbrain.support.node_logs import NodeLog, own_logs_of_run
 from splitbrain.systems.properties import NodeNote
 from splitbrain.systems.system import Leader

@@ -6,9 +6,9 @@ import json
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.api import describe
 from splitbrain.backends.capabilities import backends_with
 from splitbrain.errors import UsageError
+from splitbrain.execute import describe
 from splitbrain.faults.base import check_usable
 from splitbrain.main import main
 from splitbrain.plugins.registry import find, names

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 
 from splitbrain.plugins import registry
-from splitbrain.running.system import as_running_system
+from splitbrain.servers.running.system import as_running_system
 from splitbrain.support.server_settings import AT
 from tests.running import hosts
 from tests.servers.own_servers import PASSWORD, servers

@@ -4,8 +4,8 @@ import sys
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.running.names import data_name_of, has_check_digits, new_data_name
 from splitbrain.servers.endpoints import PASSWORD, Endpoint
+from splitbrain.servers.running.names import data_name_of, has_check_digits, new_data_name
 
 
 @pytest.mark.parametrize(

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from splitbrain.running.adapters.mariadb import RunningMariaDB
 from splitbrain.servers.guest.entering import inspect_endpoints
+from splitbrain.servers.running.adapters.mariadb import RunningMariaDB
 
 
 class Own(RunningMariaDB):

@@ -115,9 +115,9 @@ def test_postgresql_is_inspected(database, server, statement, hazard):
     import psycopg
 
     from splitbrain.errors import UsageError
-    from splitbrain.running.sql_servers import postgresql
     from splitbrain.servers.endpoints import Endpoint
     from splitbrain.servers.hazards import Inspection
+    from splitbrain.servers.running.sql_servers import postgresql
 
     url, ask = database
     ask("CREATE SCHEMA elsewhere; CREATE FUNCTION f() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'")
@@ -155,7 +155,7 @@ def test_tables_are_dropped_only_between_dumps(database, monkeypatch):
     import psycopg
 
     from splitbrain.errors import UndecidedError
-    from splitbrain.running.sql_servers import postgresql_dumps
+    from splitbrain.servers.running.sql_servers import postgresql_dumps
 
     url, ask = database
     ask("CREATE TABLE splitbrain_t ()")
@@ -430,7 +430,7 @@ def test_mongodb_is_refused_under_a_change_stream_and_as_a_member_on_its_own(spl
 @pytest.mark.needs("minio")
 @pytest.mark.parametrize("versioning", ["Enabled", "Suspended", None])
 def test_a_bucket_is_cleaned_in_batches(own, versioning):
-    from splitbrain.running.adapters.s3 import RunningS3
+    from splitbrain.servers.running.adapters.s3 import RunningS3
 
     _, db = owners.minio(own)
     db.create_bucket(Bucket="shop")
@@ -524,9 +524,9 @@ def test_a_buckets_configuration_is_inspected(answers, hazard):
     from botocore.exceptions import ClientError
 
     from splitbrain.errors import UsageError
-    from splitbrain.running.adapters.s3 import RunningS3
     from splitbrain.servers.endpoints import Endpoint
     from splitbrain.servers.hazards import Inspection
+    from splitbrain.servers.running.adapters.s3 import RunningS3
 
     class Store:
         def __getattr__(self, call):

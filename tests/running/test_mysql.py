@@ -2,9 +2,9 @@
 
 import pytest
 
-from splitbrain.running.sql_servers.mysql_replicas import Replicas
 from splitbrain.servers.endpoints import Endpoint
 from splitbrain.servers.hazards import Absent, Present, Unknown
+from splitbrain.servers.running.sql_servers.mysql_replicas import Replicas
 from tests.running import owners
 from tests.running.test_hazards import assert_refused
 from tests.servers.own_servers import MYSQLD, MariaDB, MySQL, eventually, proxy, servers

@@ -4,8 +4,8 @@ import pytest
 
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import prepare
-from splitbrain.running.settings import commands_of, endpoints_of
 from splitbrain.servers.endpoints import secrets_forgotten
+from splitbrain.servers.running.settings import commands_of, endpoints_of
 from splitbrain.spec.keywords import run_options
 from splitbrain.spec.resolve import resolve
 

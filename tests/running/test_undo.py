@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 import splitbrain as api
-from splitbrain.api import execute_run
-from splitbrain.replay.real_failure import repeat_failure
+from splitbrain.execute import execute_run
 from splitbrain.runner.prepare import prepare
+from splitbrain.search.replay.real_failure import repeat_failure
 from splitbrain.servers.endpoints import secrets_forgotten
 from splitbrain.spec.keywords import run_options
 from splitbrain.store.directory import RunDirectory

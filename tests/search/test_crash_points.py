@@ -10,6 +10,7 @@ from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.search.verdict import verdict_of_crashes
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
+from tests.fixtures.results import printed
 
 FLAWED = Path(__file__).parents[1] / "simulation/flawed.py"
 
@@ -46,7 +47,7 @@ def test_an_early_answer_is_detected_at_power_cuts_alone(jobs):
 def test_no_crash_harms_the_sane_system():
     search = crash_everywhere(small())
     assert search.tried == search.points > 50
-    assert verdict_of_crashes(search, {})["valid"] is True
+    assert printed(verdict_of_crashes(search, {}))["valid"] is True
 
 
 @pytest.mark.slow
@@ -60,13 +61,13 @@ def test_no_crash_harms_the_sane_system():
 )
 def test_crashes_pass_only_if_their_runs_could_have_shown_a_bug(system, valid, said):
     case = scenario(open_space(f"{FLAWED}:{system}", (), Limits()))
-    verdict = verdict_of_crashes(crash_everywhere(case, ways=[False]), {})
+    verdict = printed(verdict_of_crashes(crash_everywhere(case, ways=[False]), {}))
     assert (verdict["valid"], said in verdict["reason"]) == (valid, True), verdict["reason"]
 
 
 @pytest.mark.slow
 def test_a_seeded_bug_that_no_crash_shows_is_no_pass():
-    verdict = verdict_of_crashes(crash_everywhere(small("ack-before-sync"), ways=[False]), {})
+    verdict = printed(verdict_of_crashes(crash_everywhere(small("ack-before-sync"), ways=[False]), {}))
     assert (verdict["valid"], "was not found in" in verdict["reason"]) == ("unknown", True)
 
 
@@ -76,7 +77,7 @@ def test_a_system_whose_runs_differ_elsewhere_is_not_searched():
     search = crash_everywhere(scenario(open_space(system, ("clock",), Limits())))
     assert (search.tried, search.points) == (0, 0)
     assert "time.time_ns()" in search.divergence
-    assert verdict_of_crashes(search, {})["valid"] == "unknown"
+    assert printed(verdict_of_crashes(search, {}))["valid"] == "unknown"
 
 
 @pytest.mark.slow

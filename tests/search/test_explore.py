@@ -6,9 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.conclusion.tally import Undecided
-from splitbrain.findings.known import known_findings
-from splitbrain.findings.marks import change_remark
+from splitbrain.judging.conclusion.tally import Undecided
 from splitbrain.search.explore import explore, search_task
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.search.generate.cases import draw
@@ -17,7 +15,10 @@ from splitbrain.search.tally import SearchResult
 from splitbrain.search.task import Task, repeats, summarise
 from splitbrain.search.verdict import judge, verdict_of
 from splitbrain.simulation.simulate import simulate
+from splitbrain.store.findings.known import known_findings
+from splitbrain.store.findings.marks import change_remark
 from splitbrain.store.run_journals import RunResult
+from tests.fixtures.results import printed
 
 DOUBTFUL, UNFAITHFUL = (
     Path(__file__).parents[1] / f"simulation/{name}.py" for name in ("doubtful", "unfaithful")
@@ -73,7 +74,7 @@ def test_it_goes_on_if_it_is_to(broken):
     assert campaign.runs == 60
     assert len(campaign.findings) > 1
     assert [each.seed for each in campaign.findings] == sorted(each.seed for each in campaign.findings)
-    (grouped,) = verdict_of(campaign, {campaign.findings[0].seed: "found.json"})["violations"]
+    (grouped,) = printed(verdict_of(campaign, {campaign.findings[0].seed: "found.json"}))["violations"]
     assert grouped["runs"] == len(campaign.findings)
     assert grouped["seeds"][0] == campaign.findings[0].seed
     assert grouped["replay"] == "splitbrain replay found.json"
@@ -105,7 +106,7 @@ def test_a_seeded_bug_that_was_not_found_is_no_pass(broken):
 def test_a_run_that_broke_several_promises_counts_under_each(broken):
     both = failed(3, LIN="a stale read", CRASH="n1 ended")
     campaign = SearchResult(broken, 0, runs=9, findings=[both, failed(5, CRASH="n2 ended")])
-    rows = {each["kind"]: each for each in verdict_of(campaign, {})["violations"]}
+    rows = {each["kind"]: each for each in printed(verdict_of(campaign, {}))["violations"]}
     assert {kind: row["runs"] for kind, row in rows.items()} == {"LIN": 1, "CRASH": 2}
     assert rows["LIN"]["summary"] == "a stale read"
     assert rows["CRASH"]["summary"] == "n1 ended"
@@ -125,7 +126,7 @@ def test_runs_that_decided_nothing_are_named(kv):
             9: Undecided("out of memory", ("not-decided",)),
         },
     )
-    undecided = verdict_of(campaign, {7: "kept.json"})["undecided"]
+    undecided = printed(verdict_of(campaign, {7: "kept.json"}))["undecided"]
     assert undecided["runs"] == 2
     assert undecided["seeds"][0] == {"seed": 7, "reason": "out of time", "file": "kept.json"}
 
@@ -205,7 +206,7 @@ def test_a_fault_with_an_aim_hits_nothing_else(fault):
             hit |= {roles[node] for node in record.silent}
             hit |= {"/".join(sorted(map(roles.get, link))) for link in record.impaired}
     assert hit == {fault.partition("@")[2]}
-    assert "fault model" not in verdict_of(explore(task, seeds=3), {})["reason"]
+    assert "fault model" not in printed(verdict_of(explore(task, seeds=3), {}))["reason"]
 
 
 def test_a_crash_is_a_violation_even_if_it_does_not_come_back():
@@ -232,6 +233,6 @@ def test_a_search_goes_on_past_a_finding_while_it_is_known_and_lists_it_apart(tm
     first = explore(task, seeds=20)
     (name,) = first.findings[0].findings
     change_remark(tmp_path, name, known_until=until)
-    verdict = verdict_of(explore(task, seeds=first.runs + 1, is_known=known_findings(tmp_path)), {})
+    verdict = printed(verdict_of(explore(task, seeds=first.runs + 1, is_known=known_findings(tmp_path)), {}))
     assert (verdict["valid"], verdict["runs"]) == (False, first.runs + goes_on)
     assert [known["finding"] for known in verdict["known"]] == [name] * goes_on

@@ -5,9 +5,9 @@ from msgspec.structs import replace
 
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
-from splitbrain.replay.replay import check_case
-from splitbrain.replay.simulated_run import USUAL
 from splitbrain.search.reproduce_run import Tries, real_case, search, variation, violated
+from splitbrain.simulation.repetition import check_case
+from splitbrain.simulation.stored_run import USUAL
 from splitbrain.spec.record import RunRecord, write_record
 from splitbrain.spec.resolve import resolve
 from splitbrain.store.directory import RunDirectory

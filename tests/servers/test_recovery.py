@@ -12,7 +12,7 @@ import pytest
 from splitbrain.judging.judge import keep_shrunk
 from splitbrain.report.verdict import render_verdict, with_witness
 from splitbrain.runner.prepare import RunOptions, prepare
-from splitbrain.shrink.folders import exits_again, fails_again
+from splitbrain.search.shrink.folders import exits_again, fails_again
 from splitbrain.store.directory import RunDirectory
 from tests.servers.test_runs import splitbrain
 

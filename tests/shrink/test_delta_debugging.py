@@ -5,7 +5,7 @@ from operator import attrgetter
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.shrink.delta_debugging import thin, thinning, under_seeds, with_other_seeds
+from splitbrain.search.shrink.delta_debugging import thin, thinning, under_seeds, with_other_seeds
 from tests.simulation.failing_cases import LOST_WRITE
 
 

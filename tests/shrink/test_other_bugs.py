@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.findings.catalog import findings_of_store
 from splitbrain.main import main
-from splitbrain.replay.simulated_run import keep_case
 from splitbrain.search.generate.cases import draw_case
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.simulation.stored_run import keep_case
 from splitbrain.spec.resolve import resolve
+from splitbrain.store.findings.catalog import findings_of_store
 from tests.campaign.tin import let_short_nights_pass
 
 pytestmark = pytest.mark.slow

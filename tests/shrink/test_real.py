@@ -3,7 +3,7 @@
 import itertools
 
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
-from splitbrain.shrink.real import PlanShrinker, compact
+from splitbrain.search.shrink.real import PlanShrinker, compact
 
 KINDS = ("kill", "pause", "partition", "slow", "lossy")
 PLAN = Plan(

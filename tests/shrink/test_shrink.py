@@ -9,8 +9,8 @@ from splitbrain.backends.sim.environment import EVEN, Disk, Environment, Network
 from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault
-from splitbrain.shrink.remove import conditions
-from splitbrain.shrink.shrinker import Pass, _Search, shrink
+from splitbrain.search.shrink.remove import conditions
+from splitbrain.search.shrink.shrinker import Pass, _Search, shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.edits import incidents
 from splitbrain.simulation.simulate import simulate
@@ -202,7 +202,7 @@ def test_passes_that_undo_each_other_come_to_an_end(monkeypatch):
     turns = replace(LOST_WRITE, seed=2)
     assert {kinds_of(replace(turns, seed=seed)) for seed in (1, 2)} == {("LIN",)}
     for name in ("PASSES", "TIDYING", "SCHEDULE"):
-        monkeypatch.setattr(f"splitbrain.shrink.shrinker.{name}", (Pass("turns", other_seed),))
+        monkeypatch.setattr(f"splitbrain.search.shrink.shrinker.{name}", (Pass("turns", other_seed),))
     shrunk = shrink(turns, seconds=None)
     assert shrunk.complete
     assert shrunk.runs <= 2

@@ -7,13 +7,13 @@ from msgspec.structs import replace
 
 from splitbrain.backends.sim.steps import MessageStep, Steps, TimerStep, steps_of, stopped_by_faults
 from splitbrain.plugins import registry
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.regression import retest
-from splitbrain.replay.replay import record
-from splitbrain.shrink.remove import Facts
-from splitbrain.shrink.shrinker import shrink
-from splitbrain.shrink.single_steps import single_steps
+from splitbrain.search.replay.regression import retest
+from splitbrain.search.shrink.remove import Facts
+from splitbrain.search.shrink.shrinker import shrink
+from splitbrain.search.shrink.single_steps import single_steps
 from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.repetition import record
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.systems.raft import RaftSystem

@@ -27,6 +27,7 @@ from splitbrain.systems.kv.bugs import AckBeforeSync
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.node import compacts_its_log
 from splitbrain.systems.raft.node import RaftNode
+from tests.fixtures.results import printed
 from tests.simulation.failing_cases import spec
 
 ALONE = PlannedFault("partition-1", "partition", 1.5, at=1.5, parameters={"shape": "leader-alone"})
@@ -87,7 +88,7 @@ def test_without_faults_everything_counts_under_no_fault():
 def test_rules_that_nothing_reached_come_first(parted):
     assert "storage.recover" not in parted.rules  # a function, no rule of the node
     assert parted.unreached[0] in parted.milestones
-    assert list(parted.to_json())[:2] == ["runs", "unreached"]
+    assert list(printed(parted.by_rule()))[:2] == ["runs", "unreached"]
     for name in parted.unreached:
         assert not any({**parted.rules, **parted.milestones}[name].values())
     assert "election.begin_election" not in parted.unreached
@@ -119,7 +120,7 @@ def test_coverages_add_up():
     assert total.rules["a"] == {calm: 3, killed: 4}
     assert total.unreached == ("m", "b")
     assert total.notes == {"n": {calm: 1}}
-    assert total.to_json()["rules"]["a"] == {"kv": {NO_FAULT: 3, "kill": 4}}
+    assert total.by_rule().rules["a"] == {"kv": {NO_FAULT: 3, "kill": 4}}
 
 
 @pytest.mark.slow

@@ -11,8 +11,8 @@ from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.generate.cases import draw_case, surveyed
 from splitbrain.search.generate.space import Limits
+from splitbrain.search.shrink.shrinker import shrink
 from splitbrain.search.task import Task
-from splitbrain.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.follow_up import nth_follow_up, settle
 from splitbrain.simulation.simulate import simulate

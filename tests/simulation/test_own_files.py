@@ -8,14 +8,14 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.errors import HarnessError, UsageError
-from splitbrain.replay.file import read_replay, write_replay
-from splitbrain.replay.replay import record, repeat
 from splitbrain.report.narrative.render import render_narrative
 from splitbrain.report.spacetime.diagram import render_lamport
 from splitbrain.search.explore import explore, search_task
 from splitbrain.search.generate.cases import draw
 from splitbrain.search.generate.space import Limits
-from splitbrain.shrink.shrinker import shrink
+from splitbrain.search.shrink.shrinker import shrink
+from splitbrain.simulation.repetition import record, repeat
+from splitbrain.simulation.replay_file import read_replay, write_replay
 
 OWN = Path(__file__).with_name("own")
 REPLAYS = Path(__file__).parents[1] / "replays"

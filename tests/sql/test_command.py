@@ -87,7 +87,7 @@ def test_nothing_of_ours_is_left_after_an_interrupt_or_after_cleaning(splitbrain
 
 @pytest.mark.slow
 def test_a_killed_command_is_forgotten_once_its_folder_has_gone(splitbrain, tmp_path, monkeypatch):
-    from splitbrain.running.undo import UndoRecord
+    from splitbrain.servers.running.undo import UndoRecord
 
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     record = UndoRecord(
@@ -118,13 +118,13 @@ def test_a_stand_in_has_the_journal_mode_of_the_owners_file(shop):
 
 
 def test_only_what_is_provably_ours_or_named_is_dropped(shop, tmp_path, monkeypatch):
-    from splitbrain.running.names import new_data_name
     from splitbrain.servers.endpoints import Endpoint
+    from splitbrain.servers.running.names import new_data_name
     from splitbrain.sql.leftovers import remove_leftovers
 
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    monkeypatch.setattr("splitbrain.running.leftovers.SILENCE_SECONDS", 0)
-    monkeypatch.setattr("splitbrain.running.leftovers.DEAD_SECONDS", -1)
+    monkeypatch.setattr("splitbrain.servers.running.leftovers.SILENCE_SECONDS", 0)
+    monkeypatch.setattr("splitbrain.servers.running.leftovers.DEAD_SECONDS", -1)
     ours = new_data_name()
     with_other_columns = new_data_name()
     old = "splitbrain_202612300408"

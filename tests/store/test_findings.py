@@ -7,17 +7,17 @@ import subprocess
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.findings.catalog import findings
-from splitbrain.findings.crashes import cause_of
-from splitbrain.findings.fingerprint import fingerprint
-from splitbrain.findings.index import Index
-from splitbrain.findings.known import known_findings
-from splitbrain.findings.lookup import find, look_up, runs_of, split_off
-from splitbrain.findings.marks import REMARKS, change_remark
-from splitbrain.findings.nights import Night, record_nights
 from splitbrain.main import main
 from splitbrain.plugins import registry
 from splitbrain.plugins.revisions import commit_of, revision_of
+from splitbrain.store.findings.catalog import findings
+from splitbrain.store.findings.crashes import cause_of
+from splitbrain.store.findings.fingerprint import fingerprint
+from splitbrain.store.findings.index import Index
+from splitbrain.store.findings.known import known_findings
+from splitbrain.store.findings.lookup import find, look_up, runs_of, split_off
+from splitbrain.store.findings.marks import REMARKS, change_remark
+from splitbrain.store.findings.nights import Night, record_nights
 from splitbrain.store.run_journals import RunResult, record_runs
 
 LATER = 2**62

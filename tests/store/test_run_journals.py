@@ -3,6 +3,7 @@
 import pytest
 
 from splitbrain.store.run_journals import RunResult, share_under_faults
+from tests.fixtures.results import stored
 
 
 def run_with(seconds, *faults):
@@ -12,7 +13,7 @@ def run_with(seconds, *faults):
         "measurements": {"seconds": 8.0},
         "context": {"faults": [{"began": began, "ended": ended} for began, ended in faults]},
     }
-    return RunResult(system="etcd", started="", seconds=seconds).with_verdict(verdict)
+    return RunResult(system="etcd", started="", seconds=seconds).with_verdict(stored(verdict))
 
 
 @pytest.mark.parametrize(

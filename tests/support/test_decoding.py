@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 
 import splitbrain
 from splitbrain.decoding import Decoder
-from splitbrain.findings.marks import change_remark, read_remarks
 from splitbrain.histories import HistoryError
 from splitbrain.histories.reading import read_files
+from splitbrain.store.findings.marks import change_remark, read_remarks
 from splitbrain.support.typed_json import load_text
 
 ENCODINGS = ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"]

@@ -8,6 +8,7 @@ from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.sweep import messages
 from splitbrain.sweep.calls import calls_of
 from splitbrain.sweep.trials.log import TrialLog
+from tests.fixtures.results import stored
 from tests.sweep.wire import ADAPTER, Wire
 
 
@@ -35,7 +36,7 @@ def learn(monkeypatch):
         while (plan := steps.next_baseline()) is not None:
             runs += 1
             log = Wire(program, tick).run(plan.trials)
-            experiments = steps.learn(SimpleNamespace(path="run", log=log), {"violations": []})
+            experiments = steps.learn(SimpleNamespace(path="run", log=log), stored({}))
 
         def attempt(chosen, program=program, tick=tick):
             log = Wire(program, tick).run(steps.plan(chosen).trials)

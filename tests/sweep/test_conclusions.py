@@ -11,12 +11,13 @@ from hypothesis import strategies as st
 from splitbrain import __version__
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan
-from splitbrain.findings.fingerprint import Fingerprint
 from splitbrain.search.real.search import Progress
+from splitbrain.store.findings.fingerprint import Fingerprint
 from splitbrain.sweep.grid import Experiment, Grid, Result, Script, resumed
 from splitbrain.sweep.steps import Observed, Steps
 from splitbrain.sweep.sweep import MAX_MISSES, MAX_TRIES_FOR_ANOTHER_WORKER, Sweep
 from splitbrain.sweep.verdict import verdict_of_sweep
+from tests.fixtures.results import printed, stored
 
 SPACE = SimpleNamespace(
     workloads=["w"], fixed=SimpleNamespace(nodes=None, bugs=()), system=SimpleNamespace(name="model")
@@ -111,9 +112,11 @@ def swept(grid, file=Path(), most_runs=200, kind=Model, **options):
         verdict = model.verdict()
         findings = [Fingerprint(found["kind"], found["kind"], "", "") for found in verdict["violations"]]
         sweep.learn(
-            SimpleNamespace(case=case, findings=findings, run=Path("run"), ended=0.0), verdict, Path("run")
+            SimpleNamespace(case=case, findings=findings, run=Path("run"), ended=0.0),
+            stored(verdict),
+            Path("run"),
         )
-    return verdict_of_sweep(SPACE, sweep, Progress())
+    return printed(verdict_of_sweep(SPACE, sweep, Progress(), Path()))
 
 
 @given(st.lists(st.sampled_from(list(RIGHT)), min_size=1, max_size=12))

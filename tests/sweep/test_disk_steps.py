@@ -11,6 +11,7 @@ from splitbrain.faults.kinds.process import Kill, PowerCut
 from splitbrain.sweep import crash_points
 from splitbrain.sweep.grid import Found
 from splitbrain.systems.contract import SECOND
+from tests.fixtures.results import stored
 
 POINTS = (
     DiskPoint("rename schema", "fsync", seen=1, serving=1),
@@ -31,7 +32,7 @@ def learned(monkeypatch):
     steps = crash_points.DiskSteps(
         SimpleNamespace(faults=faults, tasks=(), system=SimpleNamespace(recovery=1))
     )
-    return steps, steps.learn(SimpleNamespace(path=Path()), {"valid": True})
+    return steps, steps.learn(SimpleNamespace(path=Path()), stored({"valid": True}))
 
 
 def in_tier(experiments, tier):

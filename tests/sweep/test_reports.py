@@ -7,11 +7,15 @@ import pytest
 
 from splitbrain.faults.trials import Trial, TrialCall
 from splitbrain.plugins.libraries import library_versions
+from splitbrain.store.stored_verdict import Context
+from splitbrain.support.documents import typed
 from splitbrain.support.node_logs import NodeLog
 from splitbrain.sweep.report.race import brief, race_of, render_race, shorten_step
 from splitbrain.sweep.report.summary import render_sweep
 from splitbrain.sweep.report.trial_logs import lines_of_trial
+from splitbrain.sweep.results import SweepVerdict
 from splitbrain.sweep.trials.log import TrialRecord
+from tests.fixtures.results import OF_MANY_RUNS
 
 COLUMNS = ", ".join(f'"shop_order"."{name}"' for name in ("id", "state", "total", "created", "customer"))
 
@@ -61,7 +65,7 @@ def test_a_long_race_is_cut_to_the_messages_that_use_the_held_data():
     fault = {"fault": "hold-request", "at": {**link, "label": write}}
     planned = {"operation": {"f": "buy"}, "rival": {"f": "buy"}, "faults": [fault]}
     race = race_of(
-        {"trial": {"planned": planned, "recorded": {"began": 0, "struck": 1, "messages": messages}}}
+        Context(trial={"planned": planned, "recorded": {"began": 0, "struck": 1, "messages": messages}})
     )
     assert [line.strip(" |") for line in render_race(race.abridged(14), 90)[2:]] == [
         "app1 > db: SELECT … FROM stock",
@@ -77,23 +81,28 @@ def test_rows_that_are_all_ok_are_only_counted():
         return {
             "group": group,
             "step": step,
-            "cells": {"kill": {"result": result, "kinds": [], "rivals": []}},
+            "cells": {"kill": {"result": result, "kinds": [], "rivals": [], "run": None}},
         }
 
     grid = [row("pay", "GET a", "ok"), row("pay", "SET a", "not reached"), row("ship", "SET b", "ok")]
     verdict = {
+        **OF_MANY_RUNS,
         "valid": "unknown",
         "reason": "So.",
-        "runs": 1,
         "seconds": 1,
         "page": "sweep.html",
         "grid": grid,
     }
     verdict |= {
         "faults": {"kill": ""},
-        **dict.fromkeys(("remarks", "violations", "messages", "learned_from"), ()),
+        "system": "shop",
+        "workload": "orders",
+        "trials": {},
+        **dict.fromkeys(("remarks", "violations", "messages", "learned_from", "tiers"), ()),
     }
-    assert "pay\n  SET a  missed\n  and 1 step all ok\nship: 1 step all ok\n" in render_sweep(verdict)
+    assert "pay\n  SET a  missed\n  and 1 step all ok\nship: 1 step all ok\n" in render_sweep(
+        typed(SweepVerdict, verdict)
+    )
 
 
 def test_the_lines_of_a_trial_name_its_key_or_have_its_time(tmp_path):

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.replay import repeat
 from splitbrain.search.generate.cases import surveyed
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.task import Task
+from splitbrain.simulation.repetition import repeat
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.kv.system import KvSystem
 from splitbrain.systems.multipaxos import MultiPaxos, Server

@@ -6,8 +6,8 @@ from random import Random
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.replay import repeat
+from splitbrain.simulation.repetition import repeat
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.simulation.simulate import simulate
 from splitbrain.systems import Node
 from splitbrain.testing import Cluster, NeverHappened, ViolationFound, replay

@@ -5,8 +5,8 @@ import warnings
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.replay import repeat
+from splitbrain.simulation.repetition import repeat
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.systems import Node
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Role

@@ -6,8 +6,8 @@ import sys
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.replay import repeat
+from splitbrain.simulation.repetition import repeat
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.testing import Cluster, ViolationFound
 
 TELLS_ONCE = """#!/usr/bin/env python3

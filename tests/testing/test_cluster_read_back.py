@@ -3,8 +3,8 @@
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.replay import repeat
+from splitbrain.simulation.repetition import repeat
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.systems import Node
 from splitbrain.systems.contract import Client, Complete, Invoke, Received, Send
 from splitbrain.systems.system import System

@@ -13,8 +13,8 @@ import pytest
 
 from docs.examples import test_one_redis, test_real_scenarios
 from splitbrain.agent.leftovers import processes_of
-from splitbrain.api import execute_run
 from splitbrain.errors import UsageError
+from splitbrain.execute import execute_run
 from splitbrain.runner.prepare import prepare_again
 from splitbrain.spec.run_spec import RunSpec
 from splitbrain.systems.raft.system import RaftSystem

@@ -11,14 +11,14 @@ from urllib.parse import urlencode
 
 import pytest
 
-from splitbrain.findings.catalog import findings_of_store
-from splitbrain.findings.marks import change_remark
-from splitbrain.findings.nights import Night, record_nights
 from splitbrain.main import main
+from splitbrain.report.web.export import export, file_of
+from splitbrain.report.web.server import Server
+from splitbrain.report.web.site import Site
+from splitbrain.store.findings.catalog import findings_of_store
+from splitbrain.store.findings.marks import change_remark
+from splitbrain.store.findings.nights import Night, record_nights
 from splitbrain.store.run_journals import RunResult, record_runs
-from splitbrain.web.export import export, file_of
-from splitbrain.web.server import Server
-from splitbrain.web.site import Site
 
 RUN = (
     "run",

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Self
 
 from ...agent.namespaces import NETWORK, enter, leave
 from ...errors import UsageError
+from ...support.hash_seed import may_restart
 from ...support.platforms import is_linux, needs_linux
 from ...support.python import python_command
 from ...support.subordinate_ids import with_subordinate_ids
@@ -152,13 +153,16 @@ class Network:
 
 
 def become_root(on: str = NETNS, *, all_users: bool = False) -> None:
-    """Re-execute this command as root of a user namespace, if its backend creates networks. Root skips this.
+    """Start this process anew as root of a user namespace, if its backend creates networks.
+
+    Root skips this, and so does a program that calls us. Its runs are made in a child (`execute.py`).
 
     Raises:
         UsageError: the machine doesn't allow that. The message has advice.
     """
-    if prefix := as_root(on, all_users=all_users):
-        command = python_command("-m", "splitbrain", *sys.argv[1:], is_sent_path=False)
+    if may_restart() and (prefix := as_root(on, all_users=all_users)):
+        main = getattr(sys.modules["__main__"].__spec__, "name", "splitbrain")
+        command = python_command("-m", main.removesuffix(".__main__"), *sys.argv[1:], is_sent_path=False)
         os.execvp(prefix[0], [*prefix, *command])  # noqa: S606  no shell is wanted
 
 

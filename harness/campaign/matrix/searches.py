@@ -1,8 +1,7 @@
 """One search for a seeded bug, in a process of its own.
 
 The matrix covers every system, and one that hangs or crashes must cost only a line in the table. So a search
-runs the command that a user would type (`explore --bug`, `run --bug`) with a time limit, and its result is
-the verdict that the command printed.
+calls the function of the command that a user would type (`explore --bug`, `run --bug`), with a time limit.
 
 In simulation a search explores random seeds. On local processes it repeats the bug's own plan with new seeds,
 since real processes interleave differently each time. A control is the same command without the bug.
@@ -11,24 +10,29 @@ since real processes interleave differently each time. A control is the same com
 from __future__ import annotations
 
 import shutil
+from functools import partial
 from pathlib import Path
 from time import monotonic
-from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from ...backends.capabilities import is_simulated
-from ...conclusion.summary import conclude_runs
-from ...conclusion.tally import Tally
+from ...commands.explore import explore
+from ...commands.explore_options import ExploreOptions
+from ...errors import CommandError
+from ...execute import run_as_child
+from ...judging.conclusion.summary import conclude_runs
+from ...judging.conclusion.tally import Tally
+from ...plugins.allowed_code import guard_of_test
+from ...plugins.loaded_code import one_version
 from ...runner.prepare import RunOptions
-from ...spec.options import run_words
+from ...search.results import SimulatedVerdict
 from ...store.run_journals import FAILED, RunResult
-from ...support.subcommand import Subcommand
+from ...store.stored_verdict import StoredVerdict
+from ...support.child import Child
+from ...support.typed_json import to_json
 from ...verdict import Cause
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 SEEDS_BETWEEN_TRIES = 1_000_000
 """The distance between the first seeds of two repeats of a search. It is more than one can use up."""
@@ -77,22 +81,43 @@ def carry_out(search: Search, store: Path, jobs: int) -> BugSearchResult:
 
 
 def _explore(search: Search, store: Path, jobs: int) -> BugSearchResult:
-    _, *options = run_words(_options(search, 0))
-    words = ["explore", *options, "--time-limit", f"{search.seconds:g}", "--jobs", str(jobs)]
-    words += () if search.seeds is None else ("--runs", str(search.seeds))
-    words += () if search.bugs else ("--keep-going",)
-    verdict = Subcommand(words, store, search.seconds).wait()
-    result = BugSearchResult(search=search, runs=verdict.get("runs", 0), seconds=verdict.get("seconds", 0.0))
-    result = result.with_verdict({**verdict, "error": verdict.get("error") or verdict.get("divergence")})
+    options = ExploreOptions(
+        system=search.system,
+        on=search.on,
+        bugs=search.bugs,
+        faults=search.faults,
+        first=_first_seed(search),
+        seconds=search.seconds,
+        seeds=search.seeds,
+        jobs=jobs,
+        keep_going=not search.bugs,
+    )
+    found = Child(partial(_explore_as_child, options, store), store, search.seconds).wait()
+    if isinstance(found, CommandError):
+        return BugSearchResult(search=search, runs=0).with_verdict(StoredVerdict.of_error(found))
+    verdict = StoredVerdict(
+        valid=found.valid,
+        reason=found.reason,
+        causes=found.causes,
+        violations=found.violations,
+        error=found.divergence,
+    )
+    result = BugSearchResult(search=search, runs=found.runs, seconds=found.seconds).with_verdict(verdict)
     if result.kinds:
-        first = verdict["violations"][0]
-        result = replace(result, summary=first["summary"], replay=first["replay"] or "")
+        result = replace(result, summary=found.violations[0].summary, replay=found.violations[0].replay or "")
     if search.bugs or result.error:
         return result
     # A control may be short, since the user limits its time. Any other doubt of `explore` holds.
     if set(result.causes) - {Cause.TESTED_TOO_LITTLE}:
         result = replace(result, verdict=FAILED)
-    return replace(result, coverage=verdict["coverage"])
+    return replace(result, coverage=to_json(found.coverage))
+
+
+def _explore_as_child(options: ExploreOptions, store: Path) -> SimulatedVerdict:
+    with guard_of_test([options.system, *(options.faults or ())]), one_version():
+        found = explore(options, store)
+    assert isinstance(found, SimulatedVerdict)
+    return found
 
 
 def _run(search: Search, store: Path) -> BugSearchResult:
@@ -104,13 +129,12 @@ def _run(search: Search, store: Path) -> BugSearchResult:
     runs = 0
     while True:
         runs += 1
-        words = [*run_words(_options(search, runs)), "--fail-fast"]
-        verdict = Subcommand(words, store, max(search.seconds - (monotonic() - begun), 0.0)).wait()
+        run = partial(run_as_child, _options(search, runs), store, fail_fast=True)
+        outcome = Child(run, store, max(search.seconds - (monotonic() - begun), 0.0)).wait()
+        verdict = StoredVerdict.of_error(outcome) if isinstance(outcome, CommandError) else outcome
         result = BugSearchResult(search=search, runs=runs, seconds=monotonic() - begun).with_verdict(verdict)
         if result.kinds:
-            return replace(
-                result, summary=verdict["violations"][0]["summary"], replay=verdict["replay"] or ""
-            )
+            return replace(result, summary=verdict.violations[0].summary, replay=verdict.replay or "")
         if result.error:
             return result
         _forget(verdict, store)
@@ -121,6 +145,10 @@ def _run(search: Search, store: Path) -> BugSearchResult:
             return result
 
 
+def _first_seed(search: Search) -> int:
+    return (search.number - 1) * SEEDS_BETWEEN_TRIES
+
+
 def _options(search: Search, seed_offset: int) -> RunOptions:
     return RunOptions(
         system=search.system,
@@ -128,12 +156,12 @@ def _options(search: Search, seed_offset: int) -> RunOptions:
         bugs=search.bugs,
         faults=search.faults,
         plan=f"bug:{search.plan_of}" if search.plan_of and search.faults is None else None,
-        seed=(search.number - 1) * SEEDS_BETWEEN_TRIES + seed_offset,
+        seed=_first_seed(search) + seed_offset,
     )
 
 
-def _forget(verdict: Mapping[str, Any], store: Path) -> None:
+def _forget(verdict: StoredVerdict, store: Path) -> None:
     """Delete the directory of a run that found nothing, since a bug matrix makes hundreds of them."""
-    run = verdict.get("run")
+    run = verdict.run
     if run and Path(run).resolve().is_relative_to(store.resolve()):
         shutil.rmtree(run, ignore_errors=True)

@@ -14,14 +14,18 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ...backends.capabilities import is_simulated
-from ...conclusion.summary import Summary, summary_of
 from ...faults.base import not_promised
+from ...judging.conclusion.summary import Summary, summary_of
 from ...judging.rules.objections import Doubt
 from ...plugins import registry
+from ...simulation.coverage import RuleCoverage
+from ...support.documents import typed
 from ...verdict import Cause
+from .results import BugRow, Cell, Control, ControlResult, Matrix
+from .results import Column as ShownColumn
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
     from .matrix import Column
     from .searches import BugSearchResult
@@ -38,34 +42,32 @@ WORST_FIRST = (SURVIVED, OTHERWISE, MASKED, FOUND, NOT_TRIED)
 
 def summarise(
     targets: Sequence[Target], columns: Sequence[Column], found: Sequence[BugSearchResult], *, cut_short: bool
-) -> dict[str, Any]:
-    """Return the bug matrix as the plain data that `--json` prints, the undetected bugs first."""
+) -> Matrix:
+    """Return the bug matrix, with the undetected bugs first."""
     rows = [_row(target, columns, found) for target in targets]
     rows.sort(key=_hardness)
     controls = [_control(result) for result in found if not result.search.bugs]
-    return {
-        **_conclude(rows, controls, sum(result.runs for result in found), cut_short=cut_short).to_json(),
-        "columns": [{"on": column.on, "faults": column.faults} for column in columns],
-        "bugs": rows,
-        "controls": controls,
-        "coverage": {
-            result.search.system: dict(result.coverage)
+    return _conclude(rows, controls, sum(result.runs for result in found), cut_short=cut_short).stated(
+        Matrix,
+        columns=tuple(ShownColumn(on=column.on, faults=column.faults) for column in columns),
+        bugs=tuple(rows),
+        controls=tuple(controls),
+        coverage={
+            result.search.system: typed(RuleCoverage, result.coverage)
             for result in reversed(found)
             if result.coverage and result.search.faults is None
         },
-    }
+    )
 
 
-def _conclude(
-    rows: Sequence[Mapping[str, Any]], controls: Sequence[Mapping[str, Any]], runs: int, *, cut_short: bool
-) -> Summary:
+def _conclude(rows: Sequence[BugRow], controls: Sequence[Control], runs: int, *, cut_short: bool) -> Summary:
     """Return the overall verdict of `bugs --matrix`, given its rows and its searches without a seeded bug.
 
     The verdict is INVALID if one of those `controls` violated a property that its system claims. It is
     UNKNOWN if a control had an error, or if a search missed its bug.
     """
-    accused = sorted({control["system"] for control in controls if control["kinds"] and control["promised"]})
-    results = Counter(cell["result"] for row in rows for cell in row["cells"])
+    accused = sorted({control.system for control in controls if control.kinds and control.promised})
+    results = Counter(cell.result for row in rows for cell in row.cells)
     tried = results.total() - results[NOT_TRIED]
     sentence = f"{results[FOUND]} of {tried} searches found their bug"
     doubts = []
@@ -73,7 +75,7 @@ def _conclude(
         doubts.append(
             Doubt(Cause.INTERRUPTED, f"The search for the seeded bugs was interrupted: {sentence}.")
         )
-    if with_errors := sorted({control["system"] for control in controls if control["trouble"]}):
+    if with_errors := sorted({control.system for control in controls if control.trouble}):
         doubts.append(
             Doubt(
                 Cause.NOT_DECIDED,
@@ -90,22 +92,22 @@ def _conclude(
     )
 
 
-def _row(target: Target, columns: Sequence[Column], found: Sequence[BugSearchResult]) -> dict[str, Any]:
+def _row(target: Target, columns: Sequence[Column], found: Sequence[BugSearchResult]) -> BugRow:
     first = target.bugs[0]
     cells = [_cell(target, column, found) for column in columns]
-    return {
-        "system": target.system,
-        "bugs": list(target.names),
-        "number": "+".join(bug.number for bug in target.bugs),
-        "summary": first.summary,
-        "source": first.source,
-        "verdicts": list(target.verdicts),
-        "worst": min((cell["result"] for cell in cells), key=WORST_FIRST.index),
-        "cells": cells,
-    }
+    return BugRow(
+        system=target.system,
+        bugs=tuple(target.names),
+        number="+".join(bug.number for bug in target.bugs),
+        summary=first.summary,
+        source=first.source,
+        verdicts=tuple(target.verdicts),
+        worst=min((cell.result for cell in cells), key=WORST_FIRST.index),
+        cells=tuple(cells),
+    )
 
 
-def _cell(target: Target, column: Column, found: Sequence[BugSearchResult]) -> dict[str, Any]:
+def _cell(target: Target, column: Column, found: Sequence[BugSearchResult]) -> Cell:
     here = [
         attempt
         for attempt in found
@@ -128,57 +130,57 @@ def _cell(target: Target, column: Column, found: Sequence[BugSearchResult]) -> d
         if target.is_faithful or (set(target.verdicts) - anyway) & set(attempt.kinds)
     ]
     results = {FOUND: telling, MASKED: good, OTHERWISE: hits, SURVIVED: tries}
-    return {
-        "on": column.on,
-        "faults": column.faults,
-        "result": next((result for result, some in results.items() if some), NOT_TRIED),
-        "tries": len(tries),
-        "found": len(telling),
-        "runs": runs,
-        "failures": len(hits),
-        "per_1000": round(1000 * len(hits) / runs, 2) if runs else None,
-        "median": None if middle == NEVER else round(middle, 2),
-        "kinds": dict(kinds.most_common()),
-        "trouble": next((attempt.error for attempt in tries if attempt.error), ""),
-        "replay": next((attempt.replay for attempt in good or hits), ""),
-        "control": {
-            "runs": sum(control.runs for control in controls),
-            "kinds": sorted(anyway),
-            "trouble": next((control.error for control in controls if control.error), ""),
-        },
-    }
+    return Cell(
+        on=column.on,
+        faults=column.faults,
+        result=next((result for result, some in results.items() if some), NOT_TRIED),
+        tries=len(tries),
+        found=len(telling),
+        runs=runs,
+        failures=len(hits),
+        per_1000=round(1000 * len(hits) / runs, 2) if runs else None,
+        median=None if middle == NEVER else round(middle, 2),
+        kinds=dict(kinds.most_common()),
+        trouble=next((attempt.error for attempt in tries if attempt.error), ""),
+        replay=next((attempt.replay for attempt in good or hits), ""),
+        control=ControlResult(
+            runs=sum(control.runs for control in controls),
+            kinds=tuple(sorted(anyway)),
+            trouble=next((control.error for control in controls if control.error), ""),
+        ),
+    )
 
 
-def _hardness(row: Mapping[str, Any]) -> tuple[Any, ...]:
+def _hardness(row: BugRow) -> tuple[Any, ...]:
     """Return a sort key for a bug's row in the matrix, which puts the hardest bugs to find first.
 
     Rows are ordered by their worst result, then by the searches that missed the bug, and then by how rarely a
     run hit it.
     """
-    missed = [cell["tries"] - cell["found"] for cell in row["cells"]]
-    rates = [cell["per_1000"] for cell in row["cells"] if cell["per_1000"] is not None]
+    missed = [cell.tries - cell.found for cell in row.cells]
+    rates = [cell.per_1000 for cell in row.cells if cell.per_1000 is not None]
     return (
-        WORST_FIRST.index(row["worst"]),
+        WORST_FIRST.index(row.worst),
         -max(missed),
         min(rates, default=NEVER),
-        row["system"],
-        row["bugs"],
+        row.system,
+        row.bugs,
     )
 
 
-def _control(found: BugSearchResult) -> dict[str, Any]:
+def _control(found: BugSearchResult) -> Control:
     search = found.search
     system = registry.find("systems", search.system).value
-    return {
-        "system": search.system,
-        "on": search.on,
-        "faults": search.faults,
-        "plan_of": search.plan_of or None,
-        "runs": found.runs,
-        "seconds": round(found.seconds, 2),
-        "promised": not not_promised(system, search.faults or ()),
-        "kinds": list(found.kinds),
-        "summary": found.summary,
-        "trouble": found.error,
-        "replay": found.replay or None,
-    }
+    return Control(
+        system=search.system,
+        on=search.on,
+        faults=search.faults,
+        plan_of=search.plan_of or None,
+        runs=found.runs,
+        seconds=round(found.seconds, 2),
+        promised=not not_promised(system, search.faults or ()),
+        kinds=tuple(found.kinds),
+        summary=found.summary,
+        trouble=found.error,
+        replay=found.replay or None,
+    )

@@ -32,8 +32,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.systems.contract import SECOND
 
 from ...backends.events import DiskPoint, NodeGaveUp
-from ...findings.shapes import SIGNATURE
-from ...findings.titles import STALE_READ, SYMPTOM, missed_a_write
+from ...store.findings.shapes import SIGNATURE
+from ...store.findings.titles import STALE_READ, SYMPTOM, missed_a_write
 from ...verdict import Aside
 from ..context import injection_times
 from ..rules.thresholds import SETTLE

@@ -23,27 +23,27 @@ from msgspec.structs import replace
 from ... import parts
 from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
-from ...findings.catalog import Finding, findings
-from ...findings.index import Index
-from ...findings.lookup import runs_of
 from ...judging.signatures import read_shrunk
 from ...plugins.allowed_code import CODE
-from ...replay.file import pretty, read_replay
 from ...runner.saved_folders import START
+from ...search.real.results import Shrunk, TellingFolder
 from ...search.real.runs import write_plan
+from ...simulation.replay_file import pretty, read_replay
 from ...spec.find_code import with_copies
 from ...spec.record import RUN, RunRecord, stored_record, system_name, write_record
 from ...spec.sharing import copy_run, mask_folder, secrets_of
 from ...store.directory import RunDirectory
+from ...store.findings.catalog import Finding, findings
+from ...store.findings.index import Index
+from ...store.findings.lookup import runs_of
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
+from ...store.stored_verdict import StoredVerdict
+from ...support.documents import typed
 from ...support.files import replace_file
 from ...support.kept_secrets import concealed
 from ...support.node_logs import logs_of_run
 from ...support.server_settings import COMPOSE
 from ...support.typed_json import to_json
-from ..documents import typed
-from ..documents.searches import Shrunk, TellingFolder
-from ..documents.verdict import StoredVerdict
 from ..real_search import on_ext4
 from ..run_page import kept_verdict
 from ..stored_story import read_story
@@ -146,7 +146,7 @@ def _material(
     run: RunDirectory, kind: str, system: str, shrunk: Shrunk, recurrence: list[str], *, withheld: Withheld
 ) -> Material:
     """Add the attachments to the report's copy of a run, and return all that its text is made from."""
-    verdict = typed(StoredVerdict, run.read("verdict.json"))
+    verdict = run.read_verdict()
     violation = next(found for found in verdict.violations if found.kind == kind)
     record = stored_record(run)
     record = replace(record, spec=with_copies(record.spec, record.code, CODE))
@@ -229,7 +229,7 @@ def _functions(run: RunDirectory) -> list[str]:
 
 def _logs_of_trial(run: RunDirectory, record: RunRecord, verdict: StoredVerdict) -> dict[str, list[str]]:
     """Return the lines that each node logged during the failing trial, if the run is one of a sweep."""
-    if not (race := parts.race_of(verdict.context.trial and {"trial": verdict.context.trial})):
+    if not (race := parts.race_of(verdict.context)):
         return {}
     logs = logs_of_run(run.path, record.outcome) if record.outcome else []
     return {

@@ -17,15 +17,17 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from msgspec import UNSET
+
 from splitbrain.checkers.values import listed
 
 from ... import parts
 from ...backends.capabilities import is_simulated
 from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import TrialCall
+from ...search.real.results import Shrunk
 from ...support.server_settings import COMPOSE, LOAD
 from ...verdict import KINDS
-from ..documents.searches import Shrunk
 from ..real_search import what_is_needed, which_files
 from ..text import clock, plural, shorten
 from ..witness.view import WitnessEvent, WitnessView, witness_of
@@ -38,8 +40,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ...spec.record import RunRecord
-    from ..documents.evidence import Evidence, StoredViolation
-    from ..documents.verdict import StoredVerdict
+    from ...store.evidence import Evidence, StoredViolation
+    from ...store.stored_verdict import StoredVerdict
     from ..stored_story import Story
     from ..story.rows import FailureStory
     from .scenario_steps import Request
@@ -111,10 +113,8 @@ class Material:
     @property
     def race(self) -> parts.Race | None:
         """The failing trial with the order of its messages if the run is from a sweep, or else None."""
-        trial = self.verdict.context.trial
-        if not trial:
-            return None
-        return parts.race_of({"trial": trial})  # it takes a verdict's context as JSON
+        context = self.verdict.context
+        return parts.race_of(context) if context.trial else None
 
     @property
     def is_simulated(self) -> bool:
@@ -183,7 +183,7 @@ def _name_circumstances(material: Material) -> str:
     if len(faults) > MAX_FAULTS_IN_TITLE:
         return "under faults"
     # "after" suggests a cause, so it is used only if shrinking or a trial has shown one.
-    is_cause_shown = material.shrunk.needs is not None or material.verdict.context.trial is not None
+    is_cause_shown = material.shrunk.needs is not UNSET or material.verdict.context.trial is not None
     if is_cause_shown:
         return f"after {listed(faults)}"
     return f"in a test with {listed(faults)}"

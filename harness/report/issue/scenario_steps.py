@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ...spec.record import RunRecord
     from ...spec.scenario import Step
     from ...store.directory import RunDirectory
-    from ..documents.verdict import Context
+    from ...store.stored_verdict import Context
 
 SHORTEST_PAUSE_SECONDS = 0.2
 """A shorter pause between two steps is the test's own overhead, and is not mentioned."""

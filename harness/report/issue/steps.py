@@ -18,8 +18,8 @@ from ...faults.trials import MESSAGE_FAULTS, Trial, TrialCall
 from ...judging.remarks.disk_faults import point_of
 from ...plugins import registry
 from ...servers.faults.upgrade import Upgrade
-from ..documents import Json, typed
-from ..documents.verdict import Context, StoredFault
+from ...store.stored_verdict import Context, StoredFault
+from ...support.documents import Json, typed
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

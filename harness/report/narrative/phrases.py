@@ -19,13 +19,13 @@ from __future__ import annotations
 import re
 import sys
 from contextlib import suppress
-from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.library.connections import HEADER
 from splitbrain.systems.library.node import BYTES
 
+from ...plugins import registry
 from .values import say_value
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ def words_of(system: type[System]) -> Words:
     package = next((each for each in packages if each and find_spec(f"{each}.phrases")), None)
     if package is None:
         return NO_WORDS
-    found = import_module(f"{package}.phrases")
+    found = registry.installed(f"{package}.phrases")
     messages = getattr(found, "MESSAGES", {})
 
     def message(body: Mapping[str, Any]) -> tuple[str, str]:

@@ -27,7 +27,10 @@ from splitbrain.checkers.protocols.notes import load_notes
 from splitbrain.systems.contract import SECOND
 
 from ...errors import UsageError
-from ...findings.titles import title_of
+from ...store.evidence import Evidence, StoredViolation
+from ...store.findings.titles import title_of
+from ...store.stored_verdict import Context, StoredVerdict
+from ...support.documents import Json, typed
 from ...support.log_lines import MAX_LINE_CHARACTERS, MAX_UNPACKED_BYTES, open_log
 from ...support.node_logs import (
     BYTES_BEFORE,
@@ -39,9 +42,6 @@ from ...support.node_logs import (
     own_logs_of_run,
     without_routine,
 )
-from ..documents import Json, typed
-from ..documents.evidence import Evidence, StoredViolation
-from ..documents.verdict import Context, StoredVerdict
 from ..logs import last_lines
 from ..text import plural, printable, shorten
 from ..witness.view import WitnessEvent, WitnessView, witness_of

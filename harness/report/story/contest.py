@@ -9,7 +9,7 @@ from splitbrain.checkers.values import listed
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ..documents.verdict import StoredFault
+    from ...store.stored_verdict import StoredFault
 
 REACH_SECONDS = 5.0
 """A failure is put down to a contest's restart only if it shows this soon after the restart has ended."""

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import Leader
 
-    from ..documents.evidence import Evidence
+    from ...store.evidence import Evidence
     from ..witness.view import WitnessEvent, WitnessView
 
 Notes: TypeAlias = "Mapping[str, Sequence[NodeNote]]"

@@ -19,7 +19,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...judging.gather import only_reads
 from ...judging.rules.attempts import READ_ONLY_TXN, commonest_errors, was_served
-from ..documents import Document
+from ...support.documents import Document
 from ..text import as_json, clock, plural
 from .rows import Row
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from ..documents.evidence import Evidence
+    from ...store.evidence import Evidence
     from ..witness.where import FaultWindow
 
 MAX_NODES = 9

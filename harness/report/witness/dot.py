@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..documents import Json, typed
-from ..documents.verdict import StoredVerdict
+from ...store.stored_verdict import StoredVerdict
+from ...support.documents import Json, typed
 from ..text import printable, wrap
 from .orders import orders_graph
 from .view import WitnessView, witness_of
@@ -17,7 +17,7 @@ from .view import WitnessView, witness_of
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..documents.evidence import StoredViolation
+    from ...store.evidence import StoredViolation
 
 
 HEADING_CHARS = 90

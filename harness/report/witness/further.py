@@ -39,8 +39,8 @@ from splitbrain.histories.directories import files_of
 from splitbrain.histories.errors import HistoryError
 from splitbrain.histories.history import INFO, OK, as_logged
 
-from ..documents import typed
-from ..documents.evidence import StoredViolation
+from ...store.evidence import StoredViolation
+from ...support.documents import typed
 from ..history_data import time_text
 from ..text import plural, printable
 from .labels import label_of, value_text
@@ -51,8 +51,8 @@ if TYPE_CHECKING:
     from splitbrain.checkers.models import Model
     from splitbrain.histories import History, Operation
 
-    from ..documents.evidence import Evidence
-    from ..documents.verdict import StoredVerdict
+    from ...store.evidence import Evidence
+    from ...store.stored_verdict import StoredVerdict
 
 SECONDS, SECONDS_IF_ASKED = 3.0, 15.0
 """The time limit for one further analysis of a history: by default, and if the user has asked for it."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import networkx as nx
 
-from ..documents import Json, typed
-from ..documents.verdict import StoredVerdict
+from ...store.stored_verdict import StoredVerdict
+from ...support.documents import Json, typed
 from .orders import orders_graph
 from .view import witness_of
 

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import name_of_key, some_of
 
-from ..documents import Json, typed
-from ..documents.evidence import ShownOperation
+from ...store.evidence import ShownOperation
+from ...support.documents import Json, typed
 from ..text import as_json, plural, printable
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
     import networkx as nx
 
-    from ..documents.evidence import StoredViolation
+    from ...store.evidence import StoredViolation
 
 
 def orders_graph(violation: StoredViolation) -> nx.DiGraph[int]:

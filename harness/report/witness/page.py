@@ -26,9 +26,9 @@ from splitbrain.histories.clock import SECOND, origin_of
 from splitbrain.histories.history import LAST
 
 from ...analysis.file_context import HistoryFile
+from ...store.stored_verdict import Context, StoredFault, StoredVerdict
+from ...support.documents import Json, typed
 from ...verdict import BEFORE_ANY_FAULT
-from ..documents import Json, typed
-from ..documents.verdict import Context, StoredFault, StoredVerdict
 from ..explanation import paragraph, where_the_proof_is
 from ..history_data import MICROSECOND, history_data, key_text, unread_text
 from ..lag_plot import draw_lags
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
     from splitbrain.histories import History
 
-    from ..documents.evidence import StoredViolation
+    from ...store.evidence import StoredViolation
     from ..history_data import FaultSpan
 
 

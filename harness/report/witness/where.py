@@ -14,7 +14,7 @@ from ..text import clock, plural, printable
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from ..documents.verdict import StoredFault, StoredMishaps
+    from ...store.stored_verdict import StoredFault, StoredMishaps
     from .view import Edge, WitnessEvent
 
 NO_FAULT, NO_FAULT_YET = "with no fault injected", "before any fault"

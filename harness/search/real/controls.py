@@ -16,9 +16,9 @@ from .cases import RealCase
 from .follow_up import PlannedRun, for_a_plan
 
 if TYPE_CHECKING:
-    from ...findings.known import Marks
-    from ...findings.scope import Need
     from ...spec.run_spec import RunSpec
+    from ...store.findings.known import Marks
+    from ...store.findings.scope import Need
     from .progress import CaseRun
 
 CASES_FOR_A_CONTROL = 2

@@ -9,13 +9,15 @@ from __future__ import annotations
 import json
 from contextlib import suppress
 from itertools import islice
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...support.log_lines import kind_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterator
     from pathlib import Path
+
+    from ...store.stored_verdict import StoredVerdict
 
 LOG_LINE, ERROR, LEADER_CHANGES = "log line", "error", "leader changes"
 CRASH_POINT, STRIKE = "crash point seen", "crash point hit"
@@ -34,20 +36,20 @@ class Feature(NamedTuple):
     name: str
 
 
-def features_of(run: Path, verdict: Mapping[str, Any]) -> frozenset[Feature]:
+def features_of(run: Path, verdict: StoredVerdict) -> frozenset[Feature]:
     """Return the coverage of a stored run: its kinds of log line and error, crash points and the like."""
     found = {Feature(ERROR, error) for error in _errors(run / "history.jsonl")}
     for log in run.glob("nodes/*/node.log"):
         with log.open(encoding="utf-8", errors="replace") as lines:
             found.update(Feature(LOG_LINE, kind_of(line)) for line in islice(lines, MOST_LOG_LINES))
-    for point in verdict.get("coverage", {}).get("crash_points", ()):
-        name = f"{point['effect']} after {point.get('follows')}"
+    for point in verdict.coverage.crash_points:
+        name = f"{point.effect} after {point.follows}"
         found.add(Feature(CRASH_POINT, name))
-        found.update([Feature(STRIKE, name)] if point.get("hit") else ())
-    for message, is_covered in verdict.get("coverage", {}).get("assertions", {}).items():
+        found.update([Feature(STRIKE, name)] if point.hit else ())
+    for message, is_covered in verdict.coverage.assertions.items():
         found.update([Feature(ASSERTION, message), *([Feature(SATISFIED, message)] if is_covered else [])])
     # Counts matter only by their order of magnitude, as in AFL.
-    found.add(Feature(LEADER_CHANGES, str(leader_changes(verdict).bit_length())))
+    found.add(Feature(LEADER_CHANGES, str(verdict.coverage.leader_changes.bit_length())))
     return frozenset(feature for feature in found if feature.name)
 
 
@@ -57,11 +59,6 @@ def assertions_in(seen: Collection[Feature]) -> dict[str, bool]:
     `seen` is the coverage of the search's runs.
     """
     return {name: Feature(SATISFIED, name) in seen for sort, name in sorted(seen) if sort == ASSERTION}
-
-
-def leader_changes(verdict: Mapping[str, Any]) -> int:
-    """Return how often a node took over from another leader."""
-    return int(verdict.get("coverage", {}).get("leader_changes", 0))
 
 
 def _errors(history: Path) -> Iterator[str]:

@@ -6,10 +6,10 @@ import shutil
 from typing import TYPE_CHECKING, Any
 
 from ...errors import UsageError
-from ...findings.fingerprint import fingerprint
 from ...judging.judge import judge_and_keep
 from ...spec.record import stored_record, system_name
 from ...store.directory import RunDirectory
+from ...store.findings.fingerprint import fingerprint
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -27,7 +27,7 @@ class OtherBugs:
         self._system = system_name(original, stored_record(original))
         is_in_store = original.path.resolve().parent.name == self._system
         self._folder = original.path.parent if is_in_store else original.path
-        self._seen = self._symptoms(original.read("verdict.json")["violations"])
+        self._seen = self._symptoms(original.read_verdict().violations_as_json())
 
     def keep_if_new(self, run: RunDirectory, violations: Sequence[Mapping[str, Any]]) -> str:
         """Keep a copy of a run if it has a new symptom, and return a sentence that says so, or else ""."""

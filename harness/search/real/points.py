@@ -14,6 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
     from random import Random
 
+    from ...store.stored_verdict import SeenCrashPoint
+
 MAX_ATTEMPTS = 2
 """How often a search aims at one crash point. Some never recur, such as those of a cluster's first start."""
 MAX_PREFERRED = 12
@@ -45,18 +47,18 @@ class Points(dict[tuple[str, str], Point]):
     """The crash points that a search has seen, keyed by the disk call and the call before it."""
 
     def add(
-        self, seen: Iterable[Mapping[str, Any]], tasks: Collection[str], settings: Mapping[str, Any]
+        self, seen: Iterable[SeenCrashPoint], tasks: Collection[str], settings: Mapping[str, Any]
     ) -> None:
         """Count the crash points that a run saw and hit, as its verdict lists them."""
         for found in seen:
-            key = found["effect"], found.get("follows", "")
+            key = found.effect, found.follows
             point = self.setdefault(key, Point(frozenset(tasks), dict(settings)))
             point.tasks &= frozenset(tasks)
             point.settings = {
                 name: value for name, value in point.settings.items() if settings.get(name) == value
             }
-            point.seen += found["seen"]
-            point.hit += found.get("hit", 0)
+            point.seen += found.seen
+            point.hit += found.hit
 
     def aim(self, random: Random) -> Aim | None:
         """Choose a crash point that was never hit, and others that the same maintenance leads to.

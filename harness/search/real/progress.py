@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec import structs
 
-from ...conclusion.tally import Tally, Undecided
+from ...judging.conclusion.tally import Tally, Undecided
+from ...store.stored_verdict import NotTested
 from ...support.internal_errors import OptionalSteps
-from ...verdict import Alarm, remarks_of
-from .coverage import leader_changes
 from .points import Points
 
 if TYPE_CHECKING:
@@ -19,9 +18,10 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ...faults.plan import Plan
-    from ...findings.fingerprint import Fingerprint
-    from ...findings.known import Marks
+    from ...store.findings.fingerprint import Fingerprint
+    from ...store.findings.known import Marks
     from ...store.run_journals import RunResult
+    from ...store.stored_verdict import StoredFault, StoredVerdict
     from .cases import RealCase
     from .coverage import Feature
 
@@ -38,11 +38,11 @@ class CaseRun:
     finding: Fingerprint | None = None
     run: Path | None = None
     leader_changes: int = 0
-    occurrences: Sequence[Mapping[str, Any]] = ()
+    occurrences: Sequence[StoredFault] = ()
     """The faults that were injected, as in the `context` of the run's verdict."""
     other_findings: Sequence[Fingerprint] = ()
     hit: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    not_tested: Mapping[str, Any] = field(default_factory=dict)
+    not_tested: NotTested = field(default_factory=NotTested)
     """What the run left untested. This and `hit` are copied from the `coverage` of its verdict."""
 
     @property
@@ -52,26 +52,22 @@ class CaseRun:
             return []
         return [self.finding, *self.other_findings]
 
-    def with_verdict(self, verdict: Mapping[str, Any], ended: float, marks: Marks) -> CaseRun:
+    def with_verdict(self, verdict: StoredVerdict, ended: float, marks: Marks) -> CaseRun:
         """Return a copy of this record, completed with the result of the finished run.
 
-        `verdict` is what `splitbrain run --json` printed. `ended` is when the run ended, in seconds from the
-        start of the search.
+        `ended` is when the run ended, in seconds from the start of the search.
         """
         begun = marks.with_outage_named(self.result)
-        findings = marks.findings_in(
-            begun.system, verdict.get("violations") or (), begun.faults, begun.settings
-        )
-        context = verdict.get("context") or {}
-        coverage = verdict.get("coverage", {})
-        occurrences = context.get("faults", ())
-        is_slowed_by_machine = "busy" in context and not context.get("outage", {}).get("prompt")
+        findings = marks.findings_in(begun.system, verdict.violations_as_json(), begun.faults, begun.settings)
+        context = verdict.context
+        occurrences = context.faults or ()
+        is_slowed_by_machine = bool(context.busy) and not (context.outage and context.outage.prompt)
         result = structs.replace(
             begun.with_verdict(verdict, *(finding.id for finding in findings)),
             seconds=round(ended - self.ended, 3),
-            alarm=" ".join(remark for remark in remarks_of(verdict) if isinstance(remark, Alarm)),
+            alarm=" ".join(verdict.remarks[place] for place in verdict.alarms),
             was_overloaded=is_slowed_by_machine or bool(self.plan.safety_only),
-            tested=tuple(sorted({fault["fault"] for fault in occurrences if fault.get("took_effect", True)})),
+            tested=tuple(sorted({fault.fault for fault in occurrences if fault.took_effect})),
         )
         return replace(
             self,
@@ -79,9 +75,9 @@ class CaseRun:
             ended=ended,
             finding=next(iter(findings), None),
             other_findings=findings[1:],
-            leader_changes=leader_changes(verdict),
-            hit=coverage.get("hit", {}),
-            not_tested=coverage.get("not_tested", {}),
+            leader_changes=verdict.coverage.leader_changes,
+            hit=verdict.coverage.hit,
+            not_tested=verdict.coverage.not_tested,
             occurrences=occurrences,
         )
 

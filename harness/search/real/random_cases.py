@@ -12,9 +12,9 @@ from __future__ import annotations
 from functools import cache, partial
 from itertools import count
 from random import Random
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from ...conclusion.tally import by_reason
+from ...judging.conclusion.tally import by_reason
 from ...support.workers import cores
 from .cases import CONTEST, OUTAGE
 from .coverage import Feature, features_of
@@ -28,9 +28,10 @@ from .storms import has_storms, storm_case
 from .weather import weather_case
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable
     from pathlib import Path
 
+    from ...store.stored_verdict import StoredVerdict
     from .cases import RealCase
     from .progress import CaseRun, Progress
     from .space import RealSpace
@@ -140,16 +141,12 @@ class RandomCases:
             return sum(other.result.verdict == "valid" for other in progress.case_runs) == 1
         return any(case_run.case.seed in seeds[:RUNS_KEPT] for seeds in by_reason(progress.undecided))
 
-    def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
+    def learn(self, case_run: CaseRun, verdict: StoredVerdict, run: Path | None) -> None:
         progress = self._progress
         case = without_dead_node(self._space, case_run.case)
         self._ended += 1
         if case_run.result.verdict == "valid":
-            tested = {
-                occurrence["fault"]
-                for occurrence in case_run.occurrences
-                if occurrence.get("took_effect", True)
-            }
+            tested = {occurrence.fault for occurrence in case_run.occurrences if occurrence.took_effect}
             if not case.is_dense:  # such a run passes only if each planned fault took effect on its role
                 tested.update(name for episode in case.episodes for name in episode.names)
             self._untested = [name for name in self._untested if name not in tested]
@@ -157,7 +154,7 @@ class RandomCases:
         elif not case_run.findings:
             self._due |= (essentials_in(case) & essentials_of(self._space)) - self._passed
         if case.is_heavy and case_run.result.verdict == "valid":
-            self._generator.throughput = verdict["measurements"].get("throughput")
+            self._generator.throughput = verdict.measurements.get("throughput")
         faults = {fault.fault for episode in case.episodes for fault in episode.faults}
         if not case_run.findings:
             self._generator.try_again(faults.intersection(self._untested))
@@ -170,7 +167,7 @@ class RandomCases:
             if case_run.result.verdict == "valid" and case.episodes and not case.is_dense:
                 self._corpus.append((case, features))
         progress.seen.update(features)
-        points = verdict.get("coverage", {}).get("crash_points", ())
+        points = verdict.coverage.crash_points
         progress.points.add(points, faults.intersection(self._space.tasks), case.settings)
 
 

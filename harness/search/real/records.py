@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from msgspec.structs import replace
 
@@ -15,8 +15,9 @@ from ...store.directory import RunDirectory, move_run
 from ...store.run_journals import RunResult, record_runs
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
     from pathlib import Path
+
+    from ...store.stored_verdict import StoredVerdict
 
 
 class Records(Protocol):
@@ -29,7 +30,7 @@ class Records(Protocol):
         """Return the path of a temporary store, in which one run or one follow-up of this seed is made."""
 
     def add(
-        self, result: RunResult, verdict: Mapping[str, Any], folder: Path | None, /
+        self, result: RunResult, verdict: StoredVerdict, folder: Path | None, /
     ) -> tuple[RunResult, Path | None]:
         """Record a run, and keep its `folder` if given. Return its journal line and the folder's new path."""
 
@@ -50,7 +51,7 @@ class StoreRecords:
         return self.work / f"{seed}-{follow_up}"
 
     def add(
-        self, result: RunResult, _verdict: Mapping[str, Any], folder: Path | None, /
+        self, result: RunResult, _verdict: StoredVerdict, folder: Path | None, /
     ) -> tuple[RunResult, Path | None]:
         kept = None
         if folder is not None and folder.name == FAILED_START:

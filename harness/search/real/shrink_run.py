@@ -13,6 +13,7 @@ from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.histories import HistoryError, read_history
@@ -22,31 +23,32 @@ from ...backends.netns.network import become_root
 from ...errors import HostsAwayError, UndecidedError, UsageError, writing
 from ...faults.crash_points import at_one_point
 from ...faults.kinds.process import PowerCut
-from ...findings.fingerprint import UNDER, fingerprint
-from ...findings.index import INDEX, Index
-from ...findings.known import Marks
-from ...findings.shapes import SIGNATURE, blamed_in
 from ...judging.judge import keep_shrunk
 from ...judging.remarks.disk_faults import point_of, suspects
 from ...judging.remarks.lost_files import by_pattern, complaints_in, lost_files
 from ...judging.remarks.lost_replies import Strike, aimed_strikes, suspect_strikes
 from ...judging.signatures import HEADLINE, read_shrunk
 from ...plugins.allowed_code import allowing
-from ...replay.paths import PLAN_SUFFIX
-from ...replay.places import moved
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
 from ...runner.saved_folders import START
-from ...shrink.files import harmful_files
-from ...shrink.folders import exits_again, fails_again
-from ...shrink.real import PlanShrinker, ShrunkPlan, suspect_alone
 from ...spec.record import read_record, system_name
 from ...spec.resolve import resolve
 from ...store.directory import RunDirectory
+from ...store.findings.fingerprint import UNDER, fingerprint
+from ...store.findings.index import INDEX, Index
+from ...store.findings.known import Marks
+from ...store.findings.shapes import SIGNATURE, blamed_in
 from ...support.outputs import PLAN, refuse_foreign
 from ...support.server_settings import DISK, SPARE
 from ...support.typed_json import to_json
+from ..replay.paths import PLAN_SUFFIX
+from ..replay.places import moved
+from ..shrink.files import harmful_files
+from ..shrink.folders import exits_again, fails_again
+from ..shrink.real import PlanShrinker, ShrunkPlan, suspect_alone
 from .other_bugs import OtherBugs
+from .results import PlanSize, Shrunk, TellingFolder
 from .runs import write_plan
 
 if TYPE_CHECKING:
@@ -58,6 +60,8 @@ if TYPE_CHECKING:
 
 MAX_REAL_SHRINKS = 3
 """The most findings of real runs that one command shrinks, unless the user has named them."""
+NOT_STORED = ("files", "other_runs", "plan", "replay", "finding")
+"""The fields of a result that would no longer hold once its run has moved."""
 MAX_POINTS_TRIED = 6
 EXT4_RUNS = 3
 FILES_SHARE = 0.5
@@ -131,13 +135,9 @@ class _Reruns:
         outcome = read_record(run).outcome
         assert outcome is not None
         self.interrupted = outcome.interrupted and not (outcome.stopped or outcome.lost)
-        found = [
-            _anomaly(violation)
-            for violation in verdict.to_json()["violations"]
-            if violation["kind"] == self._kind
-        ]
+        found = [_anomaly(each.to_json()) for each in verdict.violations if each.kind == self._kind]
         shown = [anomaly for anomaly in found if "" in self._wanted or anomaly in self._wanted]
-        other = self._others.keep_if_new(run, verdict.to_json()["violations"])
+        other = self._others.keep_if_new(run, [each.to_json() for each in verdict.violations])
         if failed := bool(shown):
             self.failures[repr(plan)] = run.path
             if shown[0] != found[0]:
@@ -178,7 +178,7 @@ def shrink_run(
     output: Path | None = None,
     on: str | None = None,
     progress: Callable[[ShrinkStep], None] = lambda _: None,
-) -> dict[str, Any]:
+) -> Shrunk:
     """Shrink the fault plan of a run with a violation of this `kind`.
 
     The smaller plan is written to a file, and one run that fails with it is kept. If there is no smaller one,
@@ -201,9 +201,7 @@ def shrink_run(
         with writing(folder):
             tempfile.TemporaryFile(dir=folder).close()
     become_root(spec.on, all_users=spec.is_of_compose_project)
-    violations = [
-        violation for violation in directory.read("verdict.json")["violations"] if violation["kind"] == kind
-    ]
+    violations = [each.to_json() for each in directory.read_verdict().violations if each.kind == kind]
     records, strikes = _suspects(directory, violations)
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:
         others = OtherBugs(directory)
@@ -239,29 +237,32 @@ def shrink_run(
         output = output or folder / f"shrunk-{kind}{PLAN_SUFFIX}"
         write_plan(output, shrunk.plan)
     place = ["--on", spec.on] if on and example is None else []
-    result = {
-        "kind": kind,
-        "before": size_of(spec.plan),
-        "after": size_of(shrunk.plan),
-        **{name: getattr(shrunk, name) for name in ("failed", "of", "runs", "complete", "original")},
-        "reduced": shrunk.plan != spec.plan,
-        "on_ext4": on_ext4,
-        "harmful_files": files,
-        "folders": folders,
-        "repeated": example is not None,
-        "interrupted": reruns.interrupted,
-        "faults": to_json(shrunk.plan)["faults"],
-        "files": [str(path) for path in (output, example) if path is not None],
-        "other_runs": [str(path) for path in others.kept],
-        "plan": output and str(output),
-        "replay": shlex.join(
+    needs = {fault.fault.rpartition(":")[2] for fault in shrunk.plan.faults}
+    result = Shrunk(
+        kind=kind,
+        before=size_of(spec.plan),
+        after=size_of(shrunk.plan),
+        failed=shrunk.failed,
+        of=shrunk.of,
+        runs=shrunk.runs,
+        complete=shrunk.complete,
+        original=shrunk.original,
+        reduced=shrunk.plan != spec.plan,
+        on_ext4=on_ext4,
+        harmful_files=None if files is None else tuple(files),
+        folders=folders,
+        repeated=example is not None,
+        interrupted=reruns.interrupted,
+        faults=shrunk.plan.faults,
+        files=tuple(str(path) for path in (output, example) if path is not None),
+        other_runs=tuple(map(str, others.kept)),
+        plan=None if output is None else str(output),
+        replay=shlex.join(
             ["splitbrain", "replay", str(example or folder), *place, *allowing(spec.endpoints.values())]
         ),
-    }
-    if shrunk.is_minimal:
-        result["needs"] = sorted({fault.fault.rpartition(":")[2] for fault in shrunk.plan.faults})
-    result["finding"] = _remember(RunDirectory(folder), result, example)
-    return result
+        needs=tuple(sorted(needs)) if shrunk.is_minimal else UNSET,
+    )
+    return replace(result, finding=_remember(RunDirectory(folder), result, example))
 
 
 def _seen_before_faults(violations: Sequence[Mapping[str, Any]]) -> float | None:
@@ -312,7 +313,7 @@ def _harmful_files(
     `suffices` is a pattern whose loss alone has already caused it, or "".
     """
     outcome = read_record(example).outcome
-    evidence = example.read("verdict.json")["violations"][0]["evidence"]
+    evidence = example.read_verdict().violations[0].fields or {}
     assert outcome is not None
     lost = list(by_pattern(lost_files(outcome.faults), evidence))
     if not lost or not shrunk.failed or 2 * shrunk.failed < shrunk.of:
@@ -327,47 +328,46 @@ def _harmful_files(
     return harmful_files(fails_losing, lost, suffices=suffices if suffices in lost else "")
 
 
-def _telling_folders(example: RunDirectory, kind: str) -> dict[str, dict[str, Any]]:
+def _telling_folders(example: RunDirectory, kind: str) -> dict[str, TellingFolder]:
     """Return the saved data folders on which a newly started node shows the run's failure again.
 
     The result has, by node, the folder's archive and any request that is needed to show the failure.
     """
     spec = read_record(example).spec
-    verdict = example.read("verdict.json")
-    evidence = next(found["evidence"] for found in verdict["violations"] if found["kind"] == kind)
+    verdict = example.read_verdict()
+    evidence = next(found.fields or {} for found in verdict.violations if found.kind == kind)
     history = read_history(example.history, format="jsonl", tolerate_torn=True)
     refused = [op for op in history if op.error and str(op.error) in str(evidence.get("errors", ""))]
     folders = {}
-    for node, name in verdict["context"].get("strike", {}).get("folders", {}).items():
+    for node, name in verdict.context.strike.folders.items():
         archive = example.path / name
         if not archive.is_file() or "command" not in example.read(f"nodes/{node}/{START}"):
             continue
         if kind == "CRASH" and evidence.get("node") == node and exits_again(spec, node, archive, evidence):
-            folders[node] = {"archive": name}
+            folders[node] = TellingFolder(archive=name)
         # A node whose peers start empty may refuse requests for that reason alone.
         elif refused and len(spec.members) == 1 and fails_again(spec, node, archive, refused[-1]):
-            folders[node] = {"archive": name, "request": [refused[-1].f, refused[-1].key, refused[-1].value]}
+            request = (refused[-1].f, refused[-1].key, refused[-1].value)
+            folders[node] = TellingFolder(archive=name, request=request)
     return folders
 
 
-def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path | None) -> str:
+def _remember(directory: RunDirectory, result: Shrunk, example: Path | None) -> str:
     """Store the result of shrinking with the run, and return the ID of the run's finding.
 
     The ID may have changed, since it names the faults that the failure needs.
     """
-    kept = {
-        name: value for name, value in result.items() if name not in ("files", "other_runs", "plan", "replay")
-    }
-    verdict = directory.read("verdict.json")
+    kept = {name: value for name, value in to_json(result).items() if name not in NOT_STORED}
+    violations = directory.read_verdict().violations_as_json()
     with suppress(OSError):  # with --output, the run itself need not be writable
         for run in (*([RunDirectory(example)] if example else []), directory):
-            verdict = keep_shrunk(run, result["kind"], kept).to_json()
+            violations = [each.to_json() for each in keep_shrunk(run, result.kind, kept).violations]
     store = directory.path.parents[1]
     name = directory.path.parent.name
     if (store / INDEX).exists():
         with closing(Index(store)) as index:
             index.read_again(f"{name}/{directory.path.name}")
-    of_kind = [violation for violation in verdict["violations"] if violation["kind"] == result["kind"]]
+    of_kind = [violation for violation in violations if violation["kind"] == result.kind]
     if not of_kind:
         return ""
     record = read_record(directory)
@@ -441,6 +441,6 @@ def _anomaly(violation: Mapping[str, Any]) -> str:
     return str(evidence.get("anomaly") or (evidence[SIGNATURE]["shape"] if is_signed else ""))
 
 
-def size_of(plan: Plan) -> dict[str, float]:
+def size_of(plan: Plan) -> PlanSize:
     """Return how many faults a plan has, and how long it lasts."""
-    return {"faults": len(plan.faults), "seconds": plan.duration}
+    return PlanSize(faults=len(plan.faults), seconds=plan.duration)

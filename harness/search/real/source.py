@@ -5,12 +5,12 @@ It is implemented in `random_cases.py`, in `usual_cases.py` and by sweeps.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
     from pathlib import Path
 
+    from ...store.stored_verdict import StoredVerdict
     from .cases import RealCase
     from .progress import CaseRun
 
@@ -27,7 +27,7 @@ class CaseSource(Protocol):
     def keeps(self, case_run: CaseRun) -> bool:
         """Return whether the run of a case stays in the store."""
 
-    def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
+    def learn(self, case_run: CaseRun, verdict: StoredVerdict, run: Path | None) -> None:
         """Learn from the result of a case.
 
         `run` is its directory, if any, which may be deleted afterwards.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, replace
 from itertools import zip_longest
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...backends.base import CLIENTS
 from ...faults import trials
@@ -18,7 +18,9 @@ from ..trials.labels.sql import first_table, verb_and_table
 from ..trials.log import Message, TrialRecord
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
+
+    from ...store.stored_verdict import Context
 
 MAX_LINES = 80
 BRIEF_CHARACTERS = 60
@@ -70,12 +72,12 @@ class Race:
         return replace(self, lines=lines, left_out=len(self.lines) - len(lines))
 
 
-def race_of(context: Mapping[str, Any] | None) -> Race | None:
+def race_of(context: Context) -> Race | None:
     """Build the timeline of messages for the trial in a verdict's context, or return None if it has none."""
-    if not context or "trial" not in context:
+    if context.trial is None:
         return None
-    trial = from_json(Trial, context["trial"]["planned"], "The verdict's trial")
-    record = from_json(TrialRecord, context["trial"]["recorded"], "The verdict's trial")
+    trial = from_json(Trial, context.trial["planned"], "The verdict's trial")
+    record = from_json(TrialRecord, context.trial["recorded"], "The verdict's trial")
     struck = trial.faults[: record.struck]
     shown = [one for one in _worth_showing(record) if one.side != "later" or one.fault or not trial.then]
     lines = sorted(

@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 from itertools import groupby
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from msgspec.structs import asdict, replace
 
 from ...report.pages import render
 from ...report.text import GAP, plural, printable, terminal_width, wrap
@@ -15,9 +17,10 @@ from ..grid import RIVAL_PLACES
 from .race import Race, brief, race_of, render_race, shorten_step
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
     from ..grid import Experiment, Found
+    from ..results import Cell, MessageGroup, Row, SweepFinding, SweepVerdict
 
 MIN_STEP_WIDTH = 30
 MAX_RACE_LINES, MAX_RACE_ROWS = 14, 23
@@ -30,43 +33,43 @@ LEGEND = {
 }
 
 
-def render_sweep(verdict: Mapping[str, Any]) -> str:
+def render_sweep(verdict: SweepVerdict) -> str:
     """Return the verdict as text."""
     width = terminal_width()
-    remarks = [line for remark in verdict["remarks"] for line in wrap(brief_heading(remark), width, GAP)]
-    findings = [_finding(violation, width) for violation in verdict["violations"]]
-    effort = f"{plural(verdict['runs'], 'run')} in {verdict['seconds']:.0f} s."
+    remarks = [line for remark in verdict.remarks for line in wrap(brief_heading(remark), width, GAP)]
+    findings = [_finding(violation, width) for violation in verdict.violations]
+    effort = f"{plural(verdict.runs, 'run')} in {verdict.seconds:.0f} s."
     return joined(
         [
-            [*headline({**verdict, "reason": brief_heading(verdict["reason"])}, width), *remarks],
+            [*headline(replace(verdict, reason=brief_heading(verdict.reason)), width), *remarks],
             _grid(verdict, width),
-            _not_struck(verdict["messages"], width),
+            _not_struck(verdict.messages, width),
             *findings,
             [
                 effort,
-                *(f"steps:  {run}" for run in verdict["learned_from"][-1:]),
-                f"page:   {verdict['page']}",
+                *(f"steps:  {run}" for run in verdict.learned_from[-1:]),
+                f"page:   {verdict.page}",
             ],
         ]
     )
 
 
-def render_sweep_page(verdict: Mapping[str, Any]) -> str:
+def render_sweep_page(verdict: SweepVerdict) -> str:
     """Return the verdict as a page."""
     findings = [
         {
-            **violation,
+            **asdict(violation),
             "sentence": _cause_in_words(violation),
             "race": _race_in(violation),
-            "command": command_line("repeat", "replay", violation["run"]).removeprefix("repeat: "),
+            "command": command_line("repeat", "replay", violation.run).removeprefix("repeat: "),
         }
-        for violation in verdict["violations"]
+        for violation in verdict.violations
     ]
     numbers = {finding["kind"]: number for number, finding in reversed(list(enumerate(findings, start=1)))}
     return render(
         "sweep.html",
         verdict=verdict,
-        word=WORDS[verdict["valid"]],
+        word=WORDS[verdict.valid],
         groups=_groups(verdict),
         findings=findings,
         numbers=numbers,
@@ -86,51 +89,51 @@ def brief_heading(heading: str) -> str:
     return re.sub(r"`([^`]+)`", lambda step: f"`{brief(step[1])}`", heading)
 
 
-def _groups(verdict: Mapping[str, Any]) -> list[tuple[str, list[Mapping[str, Any]]]]:
+def _groups(verdict: SweepVerdict) -> list[tuple[str, list[Row]]]:
     """Return the rows of a sweep's table by heading. A heading names the competing operations tried."""
     groups = []
     places = tuple(RIVAL_PLACES.values())  # each of those is also tried in the usual place
-    for name, grouped in groupby(verdict["grid"], key=lambda row: str(row["group"])):
+    for name, grouped in groupby(verdict.grid, key=lambda row: row.group):
         rows = list(grouped)
         heading = name
-        named = (rival for row in rows for cell in row["cells"].values() for rival in cell["rivals"])
+        named = (rival for row in rows for cell in row.cells.values() for rival in cell.rivals)
         if rivals := dict.fromkeys(rival for rival in named if not rival.endswith(places)):
             heading += f" (rivals: {', '.join(rivals)})"
         groups.append((heading, rows))
     return groups
 
 
-def _cell_text(cell: Mapping[str, Any] | None) -> str:
+def _cell_text(cell: Cell | None) -> str:
     if cell is None:
         return "-"
-    return printable("+".join(cell["kinds"]) or SHORT_RESULTS.get(cell["result"], cell["result"]))
+    return printable("+".join(cell.kinds) or SHORT_RESULTS.get(cell.result, cell.result))
 
 
-def _is_folded(row: Mapping[str, Any]) -> bool:
-    return all(cell["result"] in ("ok", "not tried") for cell in row["cells"].values())
+def _is_folded(row: Row) -> bool:
+    return all(cell.result in ("ok", "not tried") for cell in row.cells.values())
 
 
-def _folded(rows: Sequence[Mapping[str, Any]]) -> str:
+def _folded(rows: Sequence[Row]) -> str:
     """Return a summary, such as "3 steps all ok", of the table's rows that are not shown one by one."""
-    results = [{cell["result"] for cell in row["cells"].values()} for row in rows]
+    results = [{cell.result for cell in row.cells.values()} for row in rows]
     counts = {"all ok": results.count({"ok"}), "not tried yet": results.count({"not tried"})}
     counts["ok so far"] = len(rows) - sum(counts.values())
     return ", ".join(f"{plural(count, 'step')} {words}" for words, count in counts.items() if count)
 
 
-def _grid(verdict: Mapping[str, Any], width: int) -> list[str]:
+def _grid(verdict: SweepVerdict, width: int) -> list[str]:
     """Return the lines of a sweep's table of results, with only the rows that need attention.
 
     The other rows are counted under each heading, and are listed on the HTML page.
     """
-    shown = [row for row in verdict["grid"] if not _is_folded(row)]
-    faults = list(verdict["faults"])
+    shown = [row for row in verdict.grid if not _is_folded(row)]
+    faults = list(verdict.faults)
     parts = [fault.rpartition("-") for fault in faults]
     widths = [
-        max(len(top), len(bottom), *(len(_cell_text(row["cells"].get(fault))) for row in shown))
+        max(len(top), len(bottom), *(len(_cell_text(row.cells.get(fault))) for row in shown))
         for fault, (top, _, bottom) in zip(faults, parts, strict=True)
     ]
-    longest_step = max((len(brief(row["step"])) for row in shown), default=0)
+    longest_step = max((len(brief(row.step)) for row in shown), default=0)
     room = width - sum(widths) - len(GAP) * (len(widths) + 1)
     step_width = min(longest_step, max(MIN_STEP_WIDTH, room))
 
@@ -149,33 +152,33 @@ def _grid(verdict: Mapping[str, Any], width: int) -> list[str]:
             continue
         lines += wrap(brief_heading(heading), width)
         lines += [
-            line(row["step"], [_cell_text(row["cells"].get(fault)) for fault in faults])
+            line(row.step, [_cell_text(row.cells.get(fault)) for fault in faults])
             for row in rows
             if not _is_folded(row)
         ]
         lines += [f"{GAP}and {folded}"] if folded else []
-    results = {cell["result"] for row in shown for cell in row["cells"].values()}
+    results = {cell.result for row in shown for cell in row.cells.values()}
     if legend := [meaning for result, meaning in LEGEND.items() if result in results]:
         lines += wrap(f"({'; '.join(legend)})", width)
     return lines
 
 
-def _not_struck(messages: Sequence[Mapping[str, Any]], width: int) -> list[str]:
+def _not_struck(messages: Sequence[MessageGroup], width: int) -> list[str]:
     """Return lines that count the kinds of message at which no fault was tried, by reason.
 
     Those that prevent a pass are left out, since a remark names them.
     """
-    groups = [group for group in messages if group["status"] not in ("struck", "not-struck")]
+    groups = [group for group in messages if group.status not in ("struck", "not-struck")]
     lines = [
         line
         for group in groups
-        for line in wrap(f"{group['meaning']}: {plural(len(group['kinds']), 'kind')}", width, GAP)
+        for line in wrap(f"{group.meaning}: {plural(len(group.kinds), 'kind')}", width, GAP)
     ]
     return ["Not struck (the page lists them):", *lines] if lines else []
 
 
-def _finding(violation: Mapping[str, Any], width: int) -> list[str]:
-    lines = wrap(f"{violation['finding']}: {violation['summary']}", width, rest=GAP)
+def _finding(violation: SweepFinding, width: int) -> list[str]:
+    lines = wrap(f"{violation.finding}: {violation.summary}", width, rest=GAP)
     lines += wrap(brief_heading(_cause_in_words(violation)), width, GAP)
     race = _race_in(violation)
     if race is not None:
@@ -185,19 +188,19 @@ def _finding(violation: Mapping[str, Any], width: int) -> list[str]:
         if len(rows) > MAX_RACE_ROWS:
             rows = render_race(race, width - len(GAP), is_narrow=True)
         lines += ["", *indented([*rows, *more]), ""]
-    return [*lines, *indented([command_line("repeat", "replay", violation["run"])])]
+    return [*lines, *indented([command_line("repeat", "replay", violation.run)])]
 
 
-def _cause_in_words(violation: Mapping[str, Any]) -> str:
-    cause = violation["cause"]
-    if cause is None and not violation["has_faults"]:
+def _cause_in_words(violation: SweepFinding) -> str:
+    cause = violation.cause
+    if cause is None and not violation.has_faults:
         return "This violation showed under the normal workload, without any fault."
     if cause is None:
         return "No single fault brought this violation back, so its cause is not known."
-    fault = f"{cause['fault']} at `{cause['step']}` ({cause['group']})"
-    if cause["rival"]:
-        fault += f", with the rival {cause['rival']}"
-    if cause["was_alone"]:
+    fault = f"{cause.fault} at `{cause.step}` ({cause.group})"
+    if cause.rival:
+        fault += f", with the rival {cause.rival}"
+    if cause.was_alone:
         return f"On a fresh cluster, this violation was caused by {fault}."
     return (
         f"This violation showed after {fault}, on a cluster that other trials had used too. That fault has "
@@ -205,8 +208,8 @@ def _cause_in_words(violation: Mapping[str, Any]) -> str:
     )
 
 
-def _race_in(violation: Mapping[str, Any]) -> Race | None:
-    run = Path(violation["run"])
+def _race_in(violation: SweepFinding) -> Race | None:
+    run = Path(violation.run)
     if not is_run(run):  # it was pruned before the sweep resumed
         return None
-    return race_of(RunDirectory(run).read("verdict.json").get("context"))
+    return race_of(RunDirectory(run).read_verdict().context)

@@ -12,7 +12,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.base import CLIENTS
 from ...faults.trials import Trial, TrialCall
-from ...idle.waits import MAX_LEG
+from ...servers.idle.waits import MAX_LEG
 from .idle import Polling
 
 if TYPE_CHECKING:

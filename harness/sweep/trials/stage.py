@@ -16,7 +16,7 @@ from ...faults.nemesis import AddFault
 from ...faults.occurrence import FaultRecord
 from ...faults.plan import PlannedFault
 from ...faults.trials import HOLDS, KILL, TrialCall
-from ...idle.waits import IdleTime
+from ...servers.idle.waits import IdleTime
 
 if TYPE_CHECKING:
     from collections.abc import Callable

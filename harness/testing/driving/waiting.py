@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.contract import SECOND
 
 from ...errors import UsageError
-from ...replay.replay import MAX_CASE_SECONDS
 from ...simulation.driven_run import DrivenRun
+from ...simulation.repetition import MAX_CASE_SECONDS
 from ...support.durations import as_seconds
 from ..failures import NeverHappened
 from ..real.real_run import RealRun

@@ -12,8 +12,8 @@ from msgspec import structs
 from splitbrain.histories import build_history
 from splitbrain.systems.contract import SECOND
 
-from ...api import execute_run
 from ...errors import UsageError
+from ...execute import execute_run
 from ...judging.checks import check_consistency
 from ...judging.closing import CLOSING
 from ...judging.context import first_seen

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.agent.clock.process_clocks import Clocks, SkippedClock
-from splitbrain.idle.second_clocks import way_to_the_true_time
+from splitbrain.servers.idle.second_clocks import way_to_the_true_time
 
 pytestmark = [
     pytest.mark.costly,

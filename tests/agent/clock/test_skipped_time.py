@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.agent.clock.process_clocks import Clocks, SkippedClock
-from splitbrain.idle.threads import RUNNING, Threads, out_of_reach
+from splitbrain.servers.idle.threads import RUNNING, Threads, out_of_reach
 from splitbrain.systems.contract import SECOND
 
 PREAMBLE = """import ctypes, os, select, signal, struct, sys, time

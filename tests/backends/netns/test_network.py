@@ -85,6 +85,10 @@ def test_an_unprivileged_user_restarts_as_root_of_a_namespace(monkeypatch):
     started = []
     monkeypatch.setattr(network.os, "geteuid", lambda: 1000)
     monkeypatch.setattr(network.os, "execvp", lambda *words: started.append(words))
+    become_root()
+    assert not started  # this is pytest, and not our command
+    monkeypatch.setattr(network, "may_restart", lambda: True)
+    monkeypatch.setattr(network.sys.modules["__main__"], "__spec__", None)
     monkeypatch.setattr(network.sys, "argv", ["splitbrain", "run", "raft"])
     monkeypatch.setattr(network.subprocess, "run", lambda *_words, **_options: None)
     become_root()
@@ -100,7 +104,7 @@ def test_where_only_root_may_it_says_what_can_be_done(monkeypatch):
     monkeypatch.setattr(network.os, "geteuid", lambda: 1000)
     monkeypatch.setattr(network.subprocess, "run", refuse)
     with pytest.raises(UsageError, match=r"needs root .*Operation not permitted.*run as root, or allow"):
-        become_root()
+        network.as_root()
 
 
 def test_a_root_who_may_make_no_namespaces_is_told_what_can_be_done(monkeypatch):

@@ -3,9 +3,9 @@
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.findings.fingerprint import all_fingerprints, fingerprint
 from splitbrain.judging.invariants import remarks_on_unchecked
 from splitbrain.plugins.kinds import validated
+from splitbrain.store.findings.fingerprint import all_fingerprints, fingerprint
 from splitbrain.systems import Broken, Invariant, KeyValueMachine, Node, Property, Role, System
 from splitbrain.testing import Cluster, Inconclusive, ViolationFound
 

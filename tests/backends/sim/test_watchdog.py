@@ -114,7 +114,7 @@ def test_an_interrupt_keeps_what_was_found(system, kept, tmp_path, capsys, monke
     monkeypatch.delenv(watchdog.VARIABLE)
     monkeypatch.setattr(ExplorationLine, "campaign", interrupt)
     if not kept:
-        monkeypatch.setattr("splitbrain.cli.explore.keep_case", interrupt)
+        monkeypatch.setattr("splitbrain.commands.explore.keep_case", interrupt)
     words = ["--jobs", "1", "--time-limit", "600", "--keep-going", "--store", str(tmp_path)]
     assert main(["explore", system("raise ValueError"), *words]) == 1
     said = capsys.readouterr().out

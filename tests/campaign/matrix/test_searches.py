@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.campaign.matrix.searches import Search, carry_out
-from splitbrain.support import subcommand
+from splitbrain.support import child
 
 FAULTY = Path(__file__).with_name("faulty_systems.py")
 
@@ -22,7 +22,7 @@ def test_a_system_that_raises_has_a_crash(tmp_path):
 
 @pytest.mark.slow
 def test_a_system_that_is_stuck_is_stopped_and_said_to_be(tmp_path, monkeypatch):
-    monkeypatch.setattr(subcommand, "GRACE_SECONDS", 5.0)
+    monkeypatch.setattr(child, "GRACE_SECONDS", 5.0)
     monkeypatch.setenv("SPLITBRAIN_STEP_SECONDS", "1000")  # or the simulator would stop it first
     found = searched("StuckSystem", tmp_path)
     assert found.kinds == ()

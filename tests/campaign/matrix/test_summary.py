@@ -7,6 +7,7 @@ from splitbrain.campaign.matrix.searches import BugSearchResult
 from splitbrain.campaign.matrix.summary import summarise
 from splitbrain.campaign.matrix.targets import Target, targets
 from splitbrain.systems.system import Bug
+from tests.fixtures.results import printed
 
 SIM = Column("sim")
 LOCAL = Column("local")
@@ -27,7 +28,7 @@ def name_of(search):
 def matrix(columns=(SIM,), tries=1, **by_bug):
     chosen = targets(["kv"], ["K1", "K2"])
     listed = searches(chosen, columns, tries=tries)
-    return summarise(chosen, columns, outcomes(listed, **by_bug), cut_short=False)
+    return printed(summarise(chosen, columns, outcomes(listed, **by_bug), cut_short=False))
 
 
 FOUND = {"runs": 10, "seconds": 2.0, "kinds": ("LIN",)}
@@ -66,7 +67,7 @@ def test_rates_are_failures_over_all_seeds_and_a_try_without_is_endless():
         BugSearchResult(search=each, runs=runs, seconds=seconds, kinds=kinds)
         for each, (runs, seconds, kinds) in zip(tries, ends, strict=True)
     ]
-    (row,) = summarise(chosen, [SIM], found, cut_short=False)["bugs"]
+    (row,) = printed(summarise(chosen, [SIM], found, cut_short=False))["bugs"]
     (cell,) = row["cells"]
     assert (cell["found"], cell["tries"], cell["runs"]) == (2, 3, 200)
     assert (cell["per_1000"], cell["median"]) == (10.0, 9.0)
@@ -114,6 +115,8 @@ def test_one_control_serves_all_bugs_in_simulation_and_each_plan_has_its_own():
 
 def test_a_matrix_without_a_bug_is_not_valid():
     assert (
-        summarise([], [SIM], outcomes(searches([], [SIM], controls=["kv"])), cut_short=False)["valid"]
+        printed(summarise([], [SIM], outcomes(searches([], [SIM], controls=["kv"])), cut_short=False))[
+            "valid"
+        ]
         == "unknown"
     )

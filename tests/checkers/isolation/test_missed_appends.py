@@ -9,10 +9,10 @@ from splitbrain.checkers.isolation.check import check_isolation
 from splitbrain.checkers.isolation.evidence import members_of
 from splitbrain.checkers.isolation.levels import LEVELS
 from splitbrain.checkers.models import ListAppend, RwRegister
-from splitbrain.findings.titles import title_of
 from splitbrain.histories import build_history
 from splitbrain.main import main
 from splitbrain.report.witness.view import witness_of
+from splitbrain.store.findings.titles import title_of
 from tests.checkers.isolation.small_transactions import lines_of
 
 

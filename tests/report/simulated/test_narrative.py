@@ -10,9 +10,9 @@ import msgspec
 import pytest
 
 from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
-from splitbrain.replay.file import read_replay
-from splitbrain.replay.replay import repeat
 from splitbrain.report.narrative.render import render_narrative
+from splitbrain.simulation.repetition import repeat
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.systems.contract import MILLISECOND
 
 REPLAYS = Path(__file__).parents[2] / "replays"

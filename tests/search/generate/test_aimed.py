@@ -23,6 +23,7 @@ from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.spec.run_spec import is_quick
 from splitbrain.support.typed_json import to_json
+from tests.fixtures.results import printed
 
 
 def paxos(**limits):
@@ -91,7 +92,7 @@ def test_a_state_is_late_if_no_run_of_the_first_half_reached_it():
     extent = Extent()
     for run, nodes, states in [(4, 5, "ab"), (1, 3, "a"), (3, 3, "c"), (2, 3, "b")]:
         extent.add(run, nodes, [(each,) for each in states])
-    told = extent.to_json(paxos().described)
+    told = printed(extent.reached(paxos().described))
     assert told["nodes"] == {"3": 3, "5": 1}
     assert (told["states"], told["late_states"], told["last_new_state"]) == (3, 1, 3)
 
@@ -99,7 +100,7 @@ def test_a_state_is_late_if_no_run_of_the_first_half_reached_it():
 def test_a_search_names_the_faults_that_it_could_have_used_and_did_not():
     extent = Extent()
     extent.add(1, 3, [], ["kill", "lossy"])
-    told = extent.to_json(paxos().described)
+    told = printed(printed(extent.reached(paxos().described)))
     assert {"reorder", "pause"} <= set(told["unused_faults"])
     assert not {"kill", "lossy", "membership"} & set(told["unused_faults"])
     assert "never reordered" in extent_in_words(told)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
-from splitbrain.conclusion.summary import conclude_runs
+from splitbrain.judging.conclusion.summary import conclude_runs
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.dead_nodes import with_dead_node, without_dead_node
 from splitbrain.search.real.dense import DenseCases, has_dense_cases

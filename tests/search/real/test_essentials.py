@@ -13,6 +13,7 @@ from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.store.run_journals import RunResult
+from tests.fixtures.results import printed, stored
 from tests.search.real.test_scenarios import first_cases
 
 TEXTBOOK = Path(__file__).parents[3] / "benchmarks/textbook"
@@ -34,7 +35,7 @@ def ended(space, case, verdict="valid"):
 
 
 def verdict_after(space, cases):
-    return verdict_of(space, Progress([ended(space, case) for case in cases]), 0)
+    return printed(verdict_of(space, Progress([ended(space, case) for case in cases]), 0))
 
 
 def test_the_first_minute_has_each_fault_and_a_contest(store):
@@ -75,7 +76,7 @@ def test_a_pass_needs_a_contest_and_a_variation(store):
 def test_what_an_undecided_run_had_comes_again(store):
     source = RandomCases(store, 0, Progress())
     first, *_ = (source.next_case(300, may_be_heavy=True) for _ in range(3))
-    source.learn(ended(store, first, "unknown"), {}, None)
+    source.learn(ended(store, first, "unknown"), stored({}), None)
     assert "contest" in lengths(source.next_case(300, may_be_heavy=True))
 
 

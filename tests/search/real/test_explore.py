@@ -8,7 +8,6 @@ import pytest
 from msgspec import structs
 
 from splitbrain.errors import UsageError
-from splitbrain.findings.known import NO_MARKS
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator
@@ -18,9 +17,11 @@ from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.spec.record import read_record
 from splitbrain.store.directory import RunDirectory
+from splitbrain.store.findings.known import NO_MARKS
 from splitbrain.store.run_journals import RunResult
 from splitbrain.support.log_lines import kind_of
 from splitbrain.verdict import Alarm, Verdict
+from tests.fixtures.results import printed, stored
 from tests.servers.test_runs import splitbrain, variant
 
 TOY = Path(__file__).parents[2] / "servers/toy.py"
@@ -174,7 +175,7 @@ def test_a_run_that_outlasts_the_time_of_its_search_is_cut_off(tmp_path, monkeyp
     space = open_space(RunOptions(f"{TOY}:Toy", "local", faults=("kill",)))
     progress = RealSearch(space, tmp_path, Budget(0.1), 0).run(lambda _progress: False)
     assert (progress.cut_off, progress.case_runs) == (1, [])
-    assert verdict_of(space, progress, 0)["valid"] == "unknown"
+    assert printed(verdict_of(space, progress, 0))["valid"] == "unknown"
 
 
 def test_log_lines_differ_by_their_words_alone():
@@ -214,7 +215,7 @@ def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, s
         )
 
     space = open_space(RunOptions(f"{TOY}:Toy", faults=("kill", "pause")))
-    verdict = verdict_of(space, Progress([case_run(*each) for each in outcomes]), 0)
+    verdict = printed(verdict_of(space, Progress([case_run(*each) for each in outcomes]), 0))
     assert verdict["valid"] == valid
     assert said in verdict["reason"]
 
@@ -225,8 +226,8 @@ def test_a_search_repeats_the_remark_of_a_run_with_two_leaders():
     remarks = ["Something else.", Alarm("n1 and n2 were both leader in term 7.")]
     verdict = Verdict(valid=True, reason="", remarks=remarks).to_json()
     result = RunResult(system="toy", started="", seed=case.seed, verdict="valid")
-    run = CaseRun(case, case.plan(space), result, 1.0).with_verdict(verdict, 2.0, NO_MARKS)
-    assert "both leader in term 7" in verdict_of(space, Progress([run]), 0)["remarks"][0]
+    run = CaseRun(case, case.plan(space), result, 1.0).with_verdict(stored(verdict), 2.0, NO_MARKS)
+    assert "both leader in term 7" in printed(verdict_of(space, Progress([run]), 0))["remarks"][0]
 
 
 @pytest.mark.cluster
@@ -268,7 +269,7 @@ def test_a_search_of_a_correct_server_says_what_it_covered(tmp_path):
 
 def test_a_newly_satisfied_assertion_is_news_and_one_that_no_run_satisfied_is_listed(tmp_path):
     first, second = (
-        features_of(tmp_path, {"coverage": {"assertions": {"retried": retried, "overdrawn": False}}})
+        features_of(tmp_path, stored({"coverage": {"assertions": {"retried": retried, "overdrawn": False}}}))
         for retried in (False, True)
     )
     assert second - first
@@ -297,7 +298,7 @@ def test_no_pause_is_planned_while_its_node_may_be_dead():
 
 def test_an_aimed_fault_is_within_the_fault_model():
     space = open_space(RunOptions("etcd", faults=("kill@server",)))
-    assert "beyond" not in verdict_of(space, Progress(), 0)["reason"]
+    assert "beyond" not in printed(verdict_of(space, Progress(), 0))["reason"]
 
 
 @pytest.mark.cluster

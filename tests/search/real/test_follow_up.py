@@ -14,6 +14,7 @@ from splitbrain.runner.longer_faults import lengthened
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.real import runs
 from splitbrain.search.real.follow_up import PlannedRun, was_swamped
+from tests.fixtures.results import stored
 from tests.servers.test_runs import TOY, splitbrain, variant
 
 SEARCH = ("--on=local", "--faults=pause", "--jobs=1", "--shrink=0", "--json")
@@ -77,7 +78,9 @@ def test_there_are_no_more_clusters_than_cores_until_a_run_has_ended(monkeypatch
     ("throughput", "causes", "expected"), [(40, [], True), (400, [], False), (40, ["interrupted"], False)]
 )
 def test_only_a_heavy_load_that_swamped_the_system_is_left_out_of_its_follow_up(throughput, causes, expected):
-    assert was_swamped({"measurements": {"throughput": throughput}, "causes": causes}, 300) is expected
+    assert (
+        was_swamped(stored({"measurements": {"throughput": throughput}, "causes": causes}), 300) is expected
+    )
 
 
 def test_calm_runs_win_a_cluster_back_and_more_are_needed_after_each_setback(monkeypatch):

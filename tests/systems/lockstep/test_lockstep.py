@@ -202,8 +202,8 @@ def test_the_conformance_command_takes_a_bare_path(program, capsys):
 
 @pytest.mark.costly
 def test_a_replay_file_does_not_run_a_program_that_nobody_allowed(program, tmp_path, capsys):
-    from splitbrain.replay.file import write_replay
-    from splitbrain.replay.replay import record
+    from splitbrain.simulation.repetition import record
+    from splitbrain.simulation.replay_file import write_replay
 
     write_replay(tmp_path / "case.json", record(draw(open_space(program(), (), ONE_NODE), 0)))
     assert main(["replay", str(tmp_path / "case.json")]) == 64

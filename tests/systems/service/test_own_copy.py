@@ -10,9 +10,9 @@ import pytest
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from splitbrain.diagnosis.cause.locate import trace_lines
 from splitbrain.judging.remarks.out_of_reach import remarks_on_service_files
 from splitbrain.runner.prepare import prepare
+from splitbrain.search.diagnosis.cause.locate import trace_lines
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.coverage import measure
 from splitbrain.simulation.simulate import simulate

@@ -14,7 +14,7 @@ from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.main import main
 from splitbrain.search.generate.cases import draw, survey
 from splitbrain.search.generate.space import Limits, open_space
-from splitbrain.shrink.shrinker import shrink
+from splitbrain.search.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.coverage import measure
 from splitbrain.simulation.simulate import simulate

@@ -1,0 +1,338 @@
+"""What a job for GitHub Actions or GitLab CI, or a container file, has to do. `render.py` writes its text.
+
+Every job does the same: a run on real processes and, if possible, a search in simulation; or else a campaign.
+It then writes reports whatever the outcome, and fails by the exit codes of the tests.
+
+A push starts with an empty store and fixed seeds, so that only a change of the code changes its result. A
+night takes new seeds, and the store of the night before from the service's cache, and replays its open
+findings. If the cache has lost the store, it comes from the last artifact (`restore.py`). A night also
+searches on real processes, if a system can't be simulated.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+import shlex
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, ClassVar, NamedTuple
+from zlib import crc32
+
+from ...errors import UNKNOWN
+from ...plugins.allowed_code import allowing
+from ...servers.endpoints import PASSWORD
+from ...support.python import PYTHON
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from .needs import Needs
+
+STORE, PAGES, JUNIT = "splitbrain-runs", "splitbrain-pages", "splitbrain.xml"
+EXPORT = f"splitbrain serve --store {STORE} --html {PAGES}"
+IF_STORED = f"test ! -d {STORE} ||"
+"""Begins a command that needs a store. The first night has none, and nor has a job whose run was refused."""
+ASIDE = "unmasked-$$"
+MASK = f"{IF_STORED} (mv {STORE} {ASIDE} && splitbrain runs mask --store {ASIDE} && mv {ASIDE} {STORE})"
+"""Runs before the store is cached or uploaded, even after a timeout. If it fails, nothing is uploaded."""
+SEED = '--seed "${SEED:-0}"'
+SEEDS_A_NIGHT = "000000"
+"""The first seed of a night is the job's number, followed by these digits."""
+BEGAN = "BEGAN"
+"""The variable with the time at which a night's job began. The runs before that are of other nights."""
+JOURNAL_DAYS = 14
+"""Passing runs and the lines of campaigns are kept for so long. Failures stay."""
+_PRUNE_AND_EXPORT = (
+    f"{IF_STORED} splitbrain runs prune --store {STORE} --older-than {JOURNAL_DAYS}d",
+    f"{EXPORT} --allow . || test $? = {UNKNOWN}",  # a missing page is named, and changes no verdict
+)
+SINCE = f'--since "${{{BEGAN}:-1d}}"'
+EXCUSE = f"splitbrain findings excuse $? --store {STORE} {SINCE}"
+"""Follows a test that failed, so that known findings fail no job."""
+ARTIFACT_DAYS = 7
+"""Each night's artifact has the whole store, so the newest few are enough, and more would fill the quota."""
+NEWEST_PYTHON = 14
+"""The newest Python 3 for which all that splitbrain depends on has wheels on Debian 12."""
+SSH_KEY, KNOWN_HOSTS = "SPLITBRAIN_SSH_KEY", "SPLITBRAIN_KNOWN_HOSTS"
+"""The secrets with which a job logs in to SSH hosts."""
+NIGHT_SECONDS = 1800.0
+WHEEL_TAGS = re.compile(r"-(?P<python>\w+(?:\.\w+)*)-(?P<abi>\w+)-(?P<platform>[\w.]+)\.whl(?:$|[\[#?])")
+"""The end of a wheel's name says where it installs, as in `-cp311-cp311-linux_x86_64.whl`."""
+JOB_PLATFORM = re.compile(r"any|(?:many)?linux\w*_x86_64")
+INDEX = "PIP_INDEX_URL"
+BY_NAME = re.compile(r"splitbrain\s*(\[[^\]]*\])?\s*([<>=!~][^@/]*)?", re.IGNORECASE)
+GITHUB_MINUTES = 360
+TIME_LIMITS = {
+    "github": (
+        GITHUB_MINUTES,
+        "GitHub's runners end it after {}; shorten it, or change `runs-on` to a runner of your own.",
+    ),
+    "gitlab": (
+        180,
+        "the runners of GitLab.com end it after {} and keep nothing; shorten it, or use your own runner.",
+    ),
+}
+"""After how many minutes a service ends a job on its own runners, whatever its timeout, and what to do."""
+ARTIFACT, ARCHIVE = "splitbrain", "splitbrain-results.tar.gz"
+"""The names of a job's artifact on GitHub, and of the one file in it."""
+RESTORE = f"test -d {STORE} || splitbrain runs restore --store {STORE}"
+GITLAB_TOKEN = "SPLITBRAIN_GITLAB_TOKEN"  # noqa: S105  the name of a variable
+
+
+class Tested(NamedTuple):
+    """A system of a job, with the options for `explore` in simulation or at night. None is no such search."""
+
+    system: str
+    search_options: tuple[str, ...] | None = None
+    night_options: tuple[str, ...] | None = None
+
+
+class JobStep(NamedTuple):
+    """A command that tests a system."""
+
+    command: str
+    only_at_night: bool = False
+
+
+@dataclass(frozen=True)
+class Job:
+    """`install` is what pip gets for splitbrain, `setup` the user's commands, `options` go to `run`."""
+
+    systems: tuple[Tested, ...]
+    needs: Needs
+    install: str
+    seconds: float
+    setup: tuple[str, ...] = ()
+    options: tuple[str, ...] = ()
+    night_seconds: float = NIGHT_SECONDS
+    """For the search of each system that can't be simulated."""
+    secret_settings: tuple[str, ...] = ()
+    """The variables from which the placeholders in `options` are filled in."""
+
+    name: ClassVar[str] = "splitbrain"
+    on_push: ClassVar[bool] = True
+
+    @property
+    def secrets(self) -> tuple[str, ...]:
+        """The secrets of the service that all steps need as variables."""
+        return (*[PASSWORD] * bool(self.needs.endpoints), *self.secret_settings)
+
+    @property
+    def from_index(self) -> bool:
+        """Whether splitbrain is installed by name. It is not on PyPI, so that takes a private index."""
+        return BY_NAME.fullmatch(self.install.strip()) is not None
+
+    @property
+    def from_folder(self) -> bool:
+        """Whether splitbrain is installed from a path, which a container has to copy."""
+        return not self.from_index and not re.search(r"://|^git\+", self.install)
+
+    @property
+    def copied(self) -> str:
+        """What a container needs of the current folder: nothing, only a wheel, or "." for all of it."""
+        if self.setup or not self.from_folder:
+            return "." if self.setup else ""
+        wheel = self.install.partition("[")[0]
+        return wheel if re.fullmatch(r"[\w./+-]+\.whl", wheel) else "."
+
+    @property
+    def python(self) -> str:
+        """The user's Python up to `NEWEST_PYTHON`, or that of a compiled wheel, which needs its own."""
+        tags = WHEEL_TAGS.search(self.install)
+        if tags and (version := re.match(r"cp3(\d+)", tags["python"])):
+            return f"3.{version[1]}"
+        return f"3.{NEWEST_PYTHON}" if _is_too_new(PYTHON) else PYTHON
+
+    @property
+    def image(self) -> str:
+        """It has git and a C compiler, which slim images lack, and the Debian packages that adapters name."""
+        # For a newer Python, orjson's wheels need the C library of Debian 13.
+        return f"python:{self.python}-{'trixie' if _is_too_new(self.python) else 'bookworm'}"
+
+    @property
+    def cache_key(self) -> str:
+        """It tells the store of this job from those of the repository's other jobs."""
+        return f"{self.name}-{crc32(' '.join(each.system for each in self.systems).encode()):08x}"
+
+    @property
+    def minutes(self) -> int:
+        """How long the job may take, with installing and replaying before its tests."""
+        searches = sum(each.night_options is not None for each in self.systems)
+        seconds = 2 * len(self.systems) * self.seconds + searches * self.night_seconds
+        return max(60, 50 + math.ceil(seconds / 60))
+
+    def preparation(self) -> list[str]:
+        """Return the commands that prepare a fresh machine."""
+        commands = []
+        if self.needs.packages:
+            install = "DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends"
+            commands.append(f"apt-get update -qq && {install} {quote(*self.needs.packages)}")
+        index = f' --index-url "${{{INDEX}:?splitbrain is not on PyPI}}"' if self.from_index else ""
+        commands.append(f"pip install --no-cache-dir{index} {quote(self.install, *self.needs.libraries)}")
+        return [*commands, *self.setup]
+
+    def login(self) -> list[str]:
+        """Return the commands that let the job's container log in to the SSH hosts, if it has any."""
+        key = "/etc/ssh/splitbrain_key"
+        known = "/etc/ssh/ssh_known_hosts"
+        commands = [
+            f'(umask 077; echo "${SSH_KEY}" > {key}); echo "${KNOWN_HOSTS}" >> {known}',
+            f"test -z \"${SSH_KEY}\" || echo 'IdentityFile {key}' > /etc/ssh/ssh_config.d/splitbrain.conf",
+        ]
+        return commands if self.needs.has_hosts else []
+
+    def command(self) -> tuple[str, ...]:
+        """Return the arguments with which a user would test the system."""
+        return ("run", self.systems[0].system, *self.options)
+
+    def replays(self) -> str:
+        """Return the command that replays the open findings. One that is merely not seen fails no job."""
+        words = quote(
+            "splitbrain", "findings", "replay", "--store", STORE, *allowing((".", *self.needs.endpoints))
+        )
+        return f"{IF_STORED} {words} || test $? = {UNKNOWN}"
+
+    def tests(self) -> dict[str, JobStep]:
+        """Return the commands that test the systems, by the name of their step."""
+        seconds = f"{self.seconds:g}"
+        store = ("--store", STORE)
+        is_timed = any(each.partition("=")[0] in ("--plan", "--time-limit") for each in self.options)
+        limit = () if is_timed else ("--time-limit", seconds)
+
+        def command(words: Sequence[str], options: Sequence[str]) -> str:
+            # The user's options come last, so that a `--seed` among them counts.
+            test = f"{quote('splitbrain', *words, *store)} {SEED} {quote(*options)}".rstrip()
+            return f"{test} || {EXCUSE}"
+
+        tests = {}
+        for number, (system, search_options, night_options) in enumerate(self.systems, 1):
+            name = "it" if len(self.systems) == 1 else _step_name(system, number, self.systems)
+            tests[f"Run {name} on real processes"] = JobStep(command(("run", system, *limit), self.options))
+            if search_options is not None:
+                tests[f"Search {name} in simulation"] = JobStep(
+                    command(("explore", system, "--time-limit", seconds), search_options)
+                )
+            if night_options is not None:
+                # A known bug must not end the search. `reports` shrinks the findings that need attention.
+                words = (
+                    "explore",
+                    system,
+                    "--time-limit",
+                    f"{self.night_seconds:g}",
+                    "--keep-going",
+                    "--shrink",
+                    "0",
+                )
+                tests[f"Search {name} on real processes"] = JobStep(
+                    command(words, night_options), only_at_night=True
+                )
+        return tests
+
+    def reports(self, service: str) -> list[str]:
+        """Return the commands that explain failures, and write JUnit, pages and GitHub's annotations."""
+        listed = f"splitbrain runs --store {STORE} {SINCE} --format"
+        return [
+            f"{IF_STORED} splitbrain findings shrink --store {STORE} --allow .",
+            f"{IF_STORED} splitbrain findings --store {STORE}",
+            *[f"{listed} github"] * (service == "github"),
+            f"{listed} junit > {JUNIT}",
+            *_PRUNE_AND_EXPORT,
+        ]
+
+    def warnings(self, service: str) -> Iterator[str]:
+        """Yield a sentence for each thing that the user has to do before the job can work."""
+        limit, advice = TIME_LIMITS.get(service, (math.inf, ""))
+        if self.minutes > limit:
+            yield f"The job may take {self.minutes} minutes, and {advice.format(limit)}"
+        yield from self._warnings_on_installing()
+        if self.needs.endpoints:
+            urls = " and ".join(self.needs.endpoints)
+            yield f"The job has to reach {urls}; give it any password as the secret {PASSWORD}."
+        for variable in self.secret_settings:
+            yield f"A job's file must hold no password; give the job that setting as the secret {variable}."
+        if self.needs.has_hosts and service != "container":
+            yield (
+                f"The job has to reach your SSH hosts. Give it a private key as the secret {SSH_KEY}, and "
+                f"their lines of known_hosts as {KNOWN_HOSTS}."
+            )
+        if not self.setup:
+            for each in self.needs.others:
+                yield (
+                    f"The job needs {each}. If the CI machine lacks that, repeat this command with "
+                    "--setup 'COMMAND', where COMMAND installs it."
+                )
+        for path in (*(each.system for each in self.systems), self.install):
+            if path.startswith(("/", "~", "../", "file:")):
+                yield f"{path} is outside this folder, so a job may not have it."
+
+    def _warnings_on_installing(self) -> Iterator[str]:
+        if _is_too_new(PYTHON) and self.python != PYTHON:
+            yield f"The job has Python {self.python}, since some libraries have no wheels for {PYTHON} there."
+        if self.from_index:
+            yield f"splitbrain is not on PyPI, so the job fails unless {INDEX} names an index of your own."
+        tags = WHEEL_TAGS.search(self.install)
+        if tags and (
+            tags["abi"].endswith("t") or not any(map(JOB_PLATFORM.fullmatch, tags["platform"].split(".")))
+        ):
+            yield (
+                f"The wheel is for {tags['abi']} on {tags['platform']}, and the job has the usual Python on "
+                "Debian for x86-64; give --install a wheel for that, or a folder or git URL."
+            )
+
+
+class CampaignJob(Job):
+    """Its one system is a campaign's plan, `seconds` its length or 0; `options` go to `campaign`."""
+
+    name = "splitbrain-campaign"
+    on_push = False
+
+    @property
+    def minutes(self) -> int:
+        """How long the job may take, with installing, the campaign's last run, and the pages."""
+        return 60 + math.ceil(self.seconds / 60) if self.seconds else GITHUB_MINUTES
+
+    def command(self) -> tuple[str, ...]:
+        """Return the arguments that run the campaign. A fresh machine trusts no code without `--allow`."""
+        return ("campaign", self.systems[0].system, *allowing((".", *self.needs.endpoints)), *self.options)
+
+    def tests(self) -> dict[str, JobStep]:
+        """Return the command that runs the campaign."""
+        return {
+            "Run the campaign": JobStep(
+                quote("splitbrain", *self.command(), "--store", STORE, "--junit", JUNIT)
+            )
+        }
+
+    def reports(self, service: str) -> list[str]:  # noqa: ARG002  the same everywhere
+        """Return the commands that write the pages. The campaign has explained its failures itself."""
+        return [*_PRUNE_AND_EXPORT]
+
+    def warnings(self, service: str) -> Iterator[str]:
+        """Yield a sentence for each thing that the user has to do before the job can work."""
+        yield from super().warnings(service)
+        if service == "gitlab":
+            yield "The job runs only on a schedule or by hand; add a pipeline schedule to your project."
+
+
+def _is_too_new(python: str) -> bool:
+    return int(python.partition(".")[2]) > NEWEST_PYTHON
+
+
+def from_here(name: str) -> str:
+    """Return a path, or a "path:Class", relative to this folder if it is inside: a job has another one."""
+    here = f"{Path.cwd()}/"
+    return f"./{name.removeprefix(here)}" if name.startswith(here) else name
+
+
+def _step_name(system: str, number: int, systems: Sequence[Tested]) -> str:
+    """Return a system's name for a step, which needs no quotes and holds no expression."""
+    names = [re.split(r"[/:]", each.system)[-1] for each in systems]
+    name = re.split(r"[/:]", system)[-1]
+    return name if re.fullmatch(r"[\w.-]+", name) and names.count(name) == 1 else f"system {number}"
+
+
+def quote(*words: str) -> str:
+    """Quote a command for a shell, so that no CI service finds an expression such as `${{ }}` or `$[[ ]]`."""
+    # Quoting for the shell is not enough, since expressions are replaced before it sees the line.
+    return re.sub(r"\$(?=\{\{|\[\[)", "$''", shlex.join(words))

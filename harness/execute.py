@@ -1,0 +1,117 @@
+"""Carries a prepared run out on whichever backend it names, in this process or in a child."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from .backends.capabilities import is_simulated
+from .backends.netns.network import as_root, become_root
+from .errors import UnavailableFaultError, UsageError
+from .faults.claims import left_out_in_words
+from .judging.judge import judge
+from .plugins.allowed_code import guard_of_test
+from .plugins.loaded_code import one_version
+from .plugins.source_files import LOADING
+from .runner.prepare import Prepared, prepare, prepare_again
+from .runner.run import execute
+from .simulation.stored_run import execute_simulated
+from .spec.members import as_typed
+from .store.directory import RunDirectory
+from .support.child_process import call_in_child
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from .runner.loop import Watcher
+    from .spec.options import RunOptions
+    from .spec.run_spec import RunSpec
+    from .store.stored_verdict import StoredVerdict
+    from .verdict import Verdict
+
+
+def run_as_child(options: RunOptions, store: Path, *, fail_fast: bool = False) -> StoredVerdict:
+    """Make a run of the user's test, and return its verdict. A `Child` calls this."""
+    names = [options.system, options.workload or "", *(options.faults or ()), *options.promises]
+    with guard_of_test([*names, *options.settings, *options.workload_options]), one_version():
+        prepared = prepare(options)
+        become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
+        _, run = execute_run(prepared, store, fail_fast=fail_fast)
+    return run.read_verdict()
+
+
+def execute_run(
+    prepared: Prepared,
+    store: Path,
+    watch: Watcher = lambda *_, **__: None,
+    *,
+    fail_fast: bool = False,
+    say: Callable[[str], object] = lambda _sentence: None,
+) -> tuple[Verdict, RunDirectory]:
+    """Carry out a prepared run on its backend, and return its verdict and its folder.
+
+    `watch` is called as the run goes on. If a host doesn't support one of the default faults, the run begins
+    again without that fault, and `say` is called with a sentence that explains this.
+    """
+    lacks: set[str] = set()
+    while True:
+        try:
+            return _execute(prepared, store, watch, fail_fast=fail_fast)
+        except UnavailableFaultError as error:
+            if prepared.with_default_faults is None or lacks.issuperset(error.lacks):
+                raise
+            lacks.update(error.lacks)
+            fewer = prepare(prepared.with_default_faults, lacks)
+            left_out = prepared.spec.plan.fault_names - fewer.spec.plan.fault_names
+            if not (left_out and fewer.spec.plan.faults):
+                raise
+            say(left_out_in_words(left_out, error.why))
+            say(describe(prepared := replace(fewer, leave_running=prepared.leave_running)))
+
+
+def _execute(
+    prepared: Prepared, store: Path, watch: Watcher, *, fail_fast: bool
+) -> tuple[Verdict, RunDirectory]:
+    check_not_loading(prepared.spec.system)
+    if prefix := as_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project):
+        again = partial(_execute_again, prepared.spec, prepared.require, store, fail_fast=fail_fast)
+        directory = RunDirectory(call_in_child(again, prefix=prefix))
+        return judge(directory), directory
+    carry_out = execute_simulated if is_simulated(prepared.spec.on) else execute
+    return carry_out(prepared, store, datetime.now(UTC), watch, fail_fast=fail_fast)
+
+
+def check_not_loading(system: str) -> None:
+    """Raise `UsageError` if a system's file starts a run while that file is being imported.
+
+    Each process of the run imports the file too, and so would start yet another run.
+    """
+    file = Path(system.rpartition(":")[0])
+    if file in LOADING:
+        raise UsageError(
+            f'{file} starts a run whenever it is loaded; put that under `if __name__ == "__main__":`.'
+        )
+
+
+def _execute_again(spec: RunSpec, require: str | None, store: Path, *, fail_fast: bool) -> Path:
+    return execute_run(prepare_again(spec, require), store, fail_fast=fail_fast)[1].path
+
+
+def describe(prepared: Prepared) -> str:
+    """Summarise a prepared run in one line."""
+    spec = prepared.spec
+    settings = f" ({as_typed(spec.chosen_settings)})" if spec.chosen_settings else ""
+    bugs = f" with the seeded bug {' and '.join(spec.bugs)}" if spec.bugs else ""
+    planned = {entry.fault for entry in spec.plan.faults}
+    asked = {name: plain for name in prepared.asked_faults if (plain := name.partition("@")[0]) in planned}
+    faults = ", ".join(sorted({*asked, *planned.difference(asked.values())})) or "no faults"
+    load = f"{spec.concurrency} client{'s' * (spec.concurrency != 1)}, {faults}, {spec.plan.duration:g} s"
+    if spec.plan.trials:
+        load = f"the plan's trials ({len(spec.plan.trials)})"
+    system = spec.system.replace(".toml:Servers", ".toml")
+    nodes = "1 node" if len(spec.members) == 1 else f"{len(spec.members)} nodes"
+    place = f"at {' and '.join(spec.endpoints.values())}" if spec.endpoints else f"{nodes} on {spec.on}"
+    return f"{system}{bugs}{settings}: {place}, workload {spec.workload}, {load}, seed {spec.seed}"
