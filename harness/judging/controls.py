@@ -57,6 +57,8 @@ NEEDS_CONTROL = "needs_control"
 
 LONGEST_SECONDS = 130.0
 """The length of a control in which a system must get the time to come back: two minutes and a bit."""
+QUOTA_MARGIN = 3
+"""So many times the answers rule a quota out. Twice would not, since it may be renewed during the control."""
 MIN_SUCCESSES = 30
 """A limiter is held to its pace over this many successes at least, since fewer vary too much by chance."""
 TIME_MARGIN, REFUSAL_MARGIN = 1.2, 1.5
@@ -115,10 +117,32 @@ def consult_control(spec: RunSpec, facts: Facts, perform: Callable[[RunSpec], Fa
     is_about_roles = spec.closing or not any(map(_is_refusal, _of_serving_nodes(facts.attempts.all)))
     lasted = 0 if is_about_roles else facts.ending.final or facts.now
     duration = round(max(least / SECOND, min(lasted / SECOND, LONGEST_SECONDS)), 3)
+    brief = None if is_about_roles else _past_the_last_answer(facts)
+    if brief is not None and brief < duration:
+        calm = perform(_without_faults(spec, brief))
+        if _has_outlasted(calm, facts):
+            return what_it_shows(calm)
     calm = perform(_without_faults(spec, duration))
     if duration < LONGEST_SECONDS and (_longest_refusal(calm) or (0, 0))[1] == FOREVER:
         calm = perform(_without_faults(spec, LONGEST_SECONDS))
     return what_it_shows(calm)
+
+
+def _past_the_last_answer(facts: Facts) -> float | None:
+    """Return how long a control must last if the whole system stopped serving for good, or else None.
+
+    Only a quota does that by design, and it would run out after about as many operations again.
+    """
+    last = facts.attempts.all.last_served()
+    if last is None or facts.now - last.ended <= facts.recovery:
+        return None
+    return round((facts.recovery + QUOTA_MARGIN * last.ended) / SECOND, 3)
+
+
+def _has_outlasted(calm: Facts, facts: Facts) -> bool:
+    """Return whether a control has refused nothing, and served far more than the run before it stopped."""
+    served, before = (each.attempts.all.succeeded_during(0, FOREVER) for each in (calm, facts))
+    return served >= QUOTA_MARGIN * before and not any(map(_is_refusal, _after_the_start(calm)))
 
 
 def has_partial_refusals(facts: Facts) -> bool:

@@ -8,7 +8,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 import splitbrain
-from splitbrain.judging.controls import what_it_shows, what_the_start_shows
+from splitbrain.judging.controls import consult_control, what_it_shows, what_the_start_shows
 from splitbrain.judging.rules.attempts import Attempt
 from splitbrain.judging.rules.usual_refusals import UsualRefusals
 from splitbrain.runner.prepare import RunOptions, prepare
@@ -106,6 +106,29 @@ def test_a_system_that_stops_without_a_fault_explains_nothing():
 
 def test_one_that_comes_back_by_itself_leaves_the_question_open():
     assert "lower --rate" in shown_by(load(lambda number, _node, _key: not 60 < number < 160)).unsettled
+
+
+@pytest.mark.parametrize(
+    ("serves", "lengths", "is_open"),
+    [
+        (lambda *_: True, [13], False),
+        (lambda number, *_: number % 300 < 30, [13, 60], True),
+        (lambda number, *_: number % 300 < 30 or 30 <= number < 60, [13, 60], True),
+    ],
+    ids=["never-refuses", "quota", "quota-renewed-at-once"],
+)
+def test_a_brief_control_settles_an_early_stop_unless_a_quota_could_explain_it(serves, lengths, is_open):
+    made = []
+
+    def perform(spec):
+        made.append(round(spec.plan.duration))
+        attempts = load(serves, spec.plan.duration)
+        return facts(attempts, faults=[], functions=("read",), ending=ending(healed=None))
+
+    stopped = load(lambda number, *_: number < 30, 60)
+    run = facts(stopped, faults=[fault(3, 4)], functions=("read",), ending=ending(healed=4))
+    shown = consult_control(prepare(RunOptions("raft", "sim", seed=1)).spec, run, perform)
+    assert (made, bool(shown.unsettled)) == (lengths, is_open)
 
 
 def test_a_short_start_cannot_tell_a_limiter_from_a_bug_but_no_limiter_refuses_everything():
