@@ -162,6 +162,18 @@ class Fragile(Toy):
         self.ask(db, "crash" if self.settings["mode"] == "lazy" else "state")
 
 
+class GoneAfterRestart(Toy):
+    """Refuses everything once it has been restarted."""
+
+    def start(self, node):
+        return ["sh", "-c", '[ -e log ] && touch restarted; exec "$@"', "sh", *super().start(node)]
+
+    def ask(self, db, *request):
+        if "restarted" in super().ask(db, "state")["files"]:
+            raise Failed("the data is gone")
+        return super().ask(db, *request)
+
+
 class TwiceWrong(Toy):
     """Reads of the first key find nothing, and those of the next a value that nobody wrote."""
 

@@ -178,6 +178,20 @@ def test_a_run_that_outlasts_the_time_of_its_search_is_cut_off(tmp_path, monkeyp
     assert printed(verdict_of(space, progress, 0))["valid"] == "unknown"
 
 
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_run_whose_control_outlasts_the_time_of_its_search_is_finished(tmp_path, monkeypatch):
+    def over_once_a_control_begins(_budget, _spent):
+        return 0.0 if any(tmp_path.glob("**/second-run.json")) else 60.0
+
+    monkeypatch.setattr(Budget, "end_of_new_cases", over_once_a_control_begins)
+    space = open_space(RunOptions(f"{TOY}:GoneAfterRestart", "local", faults=("kill",)))
+    budget = Budget(60, runs=1, overtime=150)
+    progress = RealSearch(space, tmp_path, budget, 0).run(lambda _progress: False)
+    assert any(tmp_path.glob("**/second-run.json"))
+    assert printed(verdict_of(space, progress, 0))["valid"] is False
+
+
 def test_log_lines_differ_by_their_words_alone():
     line = "2026-01-02 10:00:0{0}.13 I | raft: 8e9e05c5216469{0}d became {1} at term {0} in S-R3F-{2}"
     assert kind_of(line.format(1, "leader", "yeuKQvzf")) == kind_of(line.format(2, "leader", "aBcdEFgh"))
