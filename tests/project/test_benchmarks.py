@@ -41,7 +41,7 @@ AT_NIGHT = {
     "search_times": "kv:ack-before-sync --seconds 0.5",
     "servers": "'etcd --workload watch' --tries 1",
     "systems": "kv",
-    "time_under_faults": f"{shlex.quote(sys.executable)} -m splitbrain explore etcd --seeds 1 --jobs 1",
+    "time_under_faults": f"{shlex.quote(sys.executable)} -m splitbrain explore etcd --runs 1 --jobs 1",
 }
 
 

@@ -1,6 +1,6 @@
 """etcd's Raft library in the simulator: main.go is the node.
 
-    splitbrain explore docs/examples/etcd_raft/system.py:EtcdRaft --bug send-before-persist --seeds 100
+    splitbrain explore docs/examples/etcd_raft/system.py:EtcdRaft --bug send-before-persist --runs 100
 
 On Debian it needs `golang-go` and `golang-etcd-server-dev`. The search finds no violation in the library, but
 it finds that seeded bug, which sends messages before their records are durable.
