@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from splitbrain.judging.conclusion.stored import record_conclusion
+from splitbrain.judging.conclusion.summary import ManyRuns
 from splitbrain.main import main
 from splitbrain.store.findings.catalog import findings_of_store
 from splitbrain.store.findings.marks import change_remark_in, read_remarks
@@ -61,7 +62,9 @@ def test_only_a_test_that_failed_for_known_findings_is_excused(finding):
 @pytest.mark.parametrize(("doubts", "valid_runs", "code"), [([], 5, 0), (["An outage."], 5, 2), ([], 0, 2)])
 def test_a_known_finding_covers_no_doubt_of_its_search(finding, doubts, valid_runs, code):
     main(["findings", "known", finding, "--until=2999-01-01"])
-    record_conclusion(STORE, {"valid": False, "doubts": doubts, "valid_runs": valid_runs, "invalid_runs": 1})
+    counts = {"runs": valid_runs + 1, "valid_runs": valid_runs, "invalid_runs": 1}
+    search = ManyRuns(valid=False, reason="", doubts=tuple(doubts), causes=(), interrupted=False, **counts)
+    record_conclusion(STORE, search)
     assert excuse(1) == code
 
 

@@ -164,7 +164,7 @@ def test_a_promise_sees_the_crashes_of_a_run_whose_disks_are_slow(settles):
 def test_states_are_not_counted_where_the_nodes_write_a_single_kind_of_note():
     def extent(system):
         search = explore(Task(system, (), Limits(), sample=0), seeds=2)
-        return extent_in_words(search.extent.to_json(search.task.space().described))
+        return extent_in_words(search.extent.reached(search.task.space().described))
 
     assert "call `self.note(...)`" in extent(
         f"{Path(__file__).parents[2] / 'simulation/flawed.py'}:Unreadable"
