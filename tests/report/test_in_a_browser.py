@@ -18,6 +18,8 @@ import pytest
 from splitbrain.main import main
 from splitbrain.report.web.server import Server
 from splitbrain.report.web.site import Site
+from splitbrain.support.documents import typed
+from tests.fixtures.results import OF_MANY_RUNS
 
 playwright = pytest.importorskip("playwright.sync_api", reason="needs the package playwright")
 CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")
@@ -401,6 +403,7 @@ def test_two_runs_that_are_marked_are_compared(visit, detected, tmp_path):
 
 def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
     from splitbrain.sweep.report.summary import render_sweep_page
+    from splitbrain.sweep.results import SweepVerdict
 
     select = "SELECT n FROM <b>stock</b>"
     update = "UPDATE stock SET " + "n = ?, " * 40
@@ -422,16 +425,18 @@ def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
         cell = {"result": result, "kinds": kinds, "rivals": ["restock"], "run": None}
         return {"group": "restock", "step": step, "cells": {"hold-request": cell}}
 
-    found = {"kind": "TWICE", "finding": "shop-twice", "summary": "Twice.", "run": tmp_path, "cause": None}
-    found["has_faults"] = True
+    found = {"kind": "TWICE", "finding": "shop-twice", "summary": "Twice.", "run": str(tmp_path)}
+    found |= {"cause": None, "has_faults": True, "found_after": 3}
     verdict = {"valid": False, "reason": "", "system": "shop", "workload": "", "runs": 2, "seconds": 9}
     verdict |= {"violations": [found], "remarks": [], "faults": {"hold-request": "waits", "kill": "dies"}}
     verdict["grid"] = [row(select, "ok"), row(update, "broken", "TWICE"), row("COMMIT", "not reached")]
-    unswept = {**link, "label": "DELETE FROM <b>stock</b>", "reply": "rows", "count": 1}
-    verdict["messages"] = [{"meaning": "Possible writes", "is_doubt": True, "kinds": [unswept]}]
-    verdict |= {"tiers": [], "learned_from": ["store/shop/first"]}
+    unswept = {**link, "label": "DELETE FROM <b>stock</b>", "reply": "rows", "count": 1, "status": "unswept"}
+    verdict["messages"] = [
+        {"status": "unswept", "meaning": "Possible writes", "is_doubt": True, "kinds": [unswept]}
+    ]
+    verdict |= {"tiers": [], "learned_from": ["store/shop/first"], "trials": {}, "page": ""}
     with browser.new_page(viewport={"width": 420, "height": 400}) as page:
-        (tmp_path / "sweep.html").write_text(render_sweep_page(verdict))
+        (tmp_path / "sweep.html").write_text(render_sweep_page(typed(SweepVerdict, OF_MANY_RUNS | verdict)))
         page.goto((tmp_path / "sweep.html").as_uri())
         assert page.get_by_role("rowheader", name=select).count() == 1  # as text
         playwright.expect(page.get_by_text(unswept["label"])).to_be_visible()  # a doubt is unfolded

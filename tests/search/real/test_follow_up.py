@@ -173,5 +173,5 @@ from splitbrain.runner.starvation import Starvation
 Starvation.reason = lambda *_: 'no core'"""
     options = RunOptions(variant(tmp_path, COUNTING + hanging), "local", seed=1)
     verdict = PlannedRun(options, Plan(1, 4), 2, has_control=True).start(tmp_path / "store", 120).wait()
-    assert [violation["kind"] for violation in verdict.get("violations", ())] == ["LIVE"], verdict["reason"]
-    assert json.loads(Path(verdict["run"], "second-run.json").read_text())["served_beside"]
+    assert [violation.kind for violation in verdict.violations] == ["LIVE"], verdict.reason
+    assert json.loads(Path(verdict.run, "second-run.json").read_text())["served_beside"]
