@@ -15,6 +15,7 @@ import zipfile
 from http.client import HTTPException
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, NamedTuple
+from urllib.error import HTTPError
 from urllib.parse import urlencode
 from urllib.request import Request, urlopen
 
@@ -40,7 +41,11 @@ class _Api(NamedTuple):
         request = Request(f"{self.project}/{path}?{urlencode(query)}")  # noqa: S310  the service names itself
         for name, value in self.headers.items():
             request.add_unredirected_header(name, value)  # a download is redirected to another host
-        answer: IO[bytes] = urlopen(request, timeout=TIMEOUT_SECONDS)  # noqa: S310  as above
+        try:
+            answer: IO[bytes] = urlopen(request, timeout=TIMEOUT_SECONDS)  # noqa: S310  as above
+        except HTTPError as refusal:
+            refusal.close()  # it holds the connection open
+            raise
         return answer
 
     def get(self, path: str, **query: object) -> Any:
