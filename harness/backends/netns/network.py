@@ -160,7 +160,8 @@ def become_root(on: str = NETNS, *, all_users: bool = False) -> None:
     Raises:
         UsageError: the machine doesn't allow that. The message has advice.
     """
-    if may_restart() and (prefix := as_root(on, all_users=all_users)):
+    prefix = as_root(on, all_users=all_users)
+    if prefix and may_restart():
         main = getattr(sys.modules["__main__"].__spec__, "name", "splitbrain")
         command = python_command("-m", main.removesuffix(".__main__"), *sys.argv[1:], is_sent_path=False)
         os.execvp(prefix[0], [*prefix, *command])  # noqa: S606  no shell is wanted
