@@ -8,7 +8,7 @@ from __future__ import annotations
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..simulation.coverage import RuleCoverage
+from ..simulation.rule_coverage import RuleCoverage
 from ..support.documents import Json, typed
 from .text import plural, terminal_width, wrap
 

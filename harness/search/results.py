@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ..backends.sim.overrides import CrashPoint
 from ..judging.conclusion.summary import ManyRuns
-from ..simulation.coverage import RuleCoverage
+from ..simulation.rule_coverage import RuleCoverage
 from ..store.evidence import StoredViolation
 from ..store.stored_verdict import NotTested
 from ..support.documents import Document

@@ -27,7 +27,7 @@ from splitbrain.systems.lockstep import Lockstep
 from splitbrain.systems.node import Node, compacts_its_log
 
 from ..backends.capabilities import can
-from ..support.documents import Document
+from .rule_coverage import RuleCoverage
 from .simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
@@ -92,16 +92,6 @@ class Coverage:
             rules=_by_workload(self.rules),
             notes=_by_workload(self.notes),
         )
-
-
-class RuleCoverage(Document, frozen=True, kw_only=True):
-    """How often each protocol rule, note and expected event (milestone) occurred in a sample of `runs`."""
-
-    runs: int = 0
-    unreached: tuple[str, ...] = ()
-    milestones: dict[str, dict[str, dict[str, int]]]
-    rules: dict[str, dict[str, dict[str, int]]]
-    notes: dict[str, dict[str, dict[str, int]]]
 
 
 def _by_workload(table: Table) -> dict[str, dict[str, dict[str, int]]]:

@@ -13,7 +13,7 @@ from ...report.verdict import WORDS
 from .report import control_of, rate_of, result_of, tell_control, verdict_of, where
 
 if TYPE_CHECKING:
-    from ...simulation.coverage import RuleCoverage
+    from ...simulation.rule_coverage import RuleCoverage
     from .results import BugRow, Cell, Matrix
 
 

@@ -16,7 +16,7 @@ from ...report.text import GAP, plural, render_table, terminal_width, wrap
 from ...report.verdict import command_line, headline, joined, legend
 
 if TYPE_CHECKING:
-    from ...simulation.coverage import RuleCoverage
+    from ...simulation.rule_coverage import RuleCoverage
     from .results import BugRow, Cell, Column, Control, Matrix
 
 RETRY_SECONDS = 600

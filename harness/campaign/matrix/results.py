@@ -10,7 +10,7 @@ without the bug, which should find nothing.
 from __future__ import annotations
 
 from ...judging.conclusion.summary import ManyRuns
-from ...simulation.coverage import RuleCoverage
+from ...simulation.rule_coverage import RuleCoverage
 from ...support.documents import Document
 
 

@@ -18,7 +18,7 @@ from ...faults.base import not_promised
 from ...judging.conclusion.summary import Summary, summary_of
 from ...judging.rules.objections import Doubt
 from ...plugins import registry
-from ...simulation.coverage import RuleCoverage
+from ...simulation.rule_coverage import RuleCoverage
 from ...support.documents import typed
 from ...verdict import Cause
 from .results import BugRow, Cell, Control, ControlResult, Matrix
