@@ -43,7 +43,8 @@ def declared_for(file):
 @pytest.mark.slow
 def test_every_import_is_a_dependency_or_in_the_extra_of_its_part():
     providers = packages_distributions()
-    ours = {"splitbrain", "compression", *sys.stdlib_module_names}  # `compression` is part of Python 3.14
+    # `compression` is part of Python 3.14, and `_typeshed` is read only by type checkers.
+    ours = {"splitbrain", "compression", "_typeshed", *sys.stdlib_module_names}
     undeclared = {
         (file, module)
         for folder in ("harness", "checkers", "histories", "systems")

@@ -35,7 +35,9 @@ DETAILS = """services:
     security_opt: ["no-new-privileges:true"]
     volumes: ["./word.txt:/word", "./bound/static:/www:ro", "./bound/uploads:/uploads"]
     volumes_from: [writer]
-    depends_on: {writer: {condition: service_completed_successfully}}
+    depends_on:
+      writer: {condition: service_completed_successfully}
+      job: {condition: service_completed_successfully}
 configs: {start: {file: start}}
 """
 START = """#!/bin/sh -ex
