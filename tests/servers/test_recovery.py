@@ -45,7 +45,9 @@ def test_a_sound_store_passes_and_every_key_is_read_at_the_end(tmp_path, conclus
         if sanity_check["gate"] == "final-reads-answered"
     ]
     lines = lines_of(verdict, tmp_path)
-    assert read["keys"] == read["of"] == len({line["key"] for line in lines if "key" in line})
+    # A key whose only operations were failed reads need not exist.
+    keys = {line["key"] for line in lines if "key" in line and (line["f"] != "read" or line["type"] == "ok")}
+    assert read["keys"] == read["of"] == len(keys)
     assert {line["type"] for line in lines if "ConnectionRefused" in str(line.get("error"))} == {"fail"}
     assert not list((tmp_path / verdict["run"]).glob("nodes/*/struck"))
 
