@@ -15,7 +15,7 @@ from ..store.directory import RunDirectory, is_run, without_latest
 from .check import answer
 from .check_options import check_options, file_options
 from .help import OptionsByTopic
-from .options import PATH, Duration, console, emit, json_option
+from .options import BUDGET, PATH, console, emit, json_option
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 @click.option("--key", metavar="K", help="List the operations on this key instead, with node and error.")
 @click.option(
     "--around",
-    type=Duration(min=0),
+    type=BUDGET,
     metavar="S",
     help=("With --key: list only the operations around this second of the run."),
 )
