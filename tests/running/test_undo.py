@@ -206,7 +206,7 @@ def test_it_is_checked_without_that_and_replayed_with_it(splitbrain, store):
     assert splitbrain("replay", run, "--allow", store.url).code == 1
     failed = RunDirectory(splitbrain.folder / run)
     unasked = repeat_failure(failed, lambda: (Verdict(valid=True, reason=""), failed), print)
-    assert (unasked.result, unasked.now.runs) == ("undecided", 1)
+    assert (unasked.repetitions.result, unasked.repetitions.runs) == ("undecided", 1)
     assert not splitbrain.files_with(PASSWORD)
 
 
