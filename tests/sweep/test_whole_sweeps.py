@@ -8,7 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.support.documents import typed
 from splitbrain.sweep.report.summary import render_sweep
+from splitbrain.sweep.results import SweepVerdict
 from tests.servers.test_runs import splitbrain
 
 HERE = Path(__file__).parent
@@ -118,7 +120,7 @@ def test_a_job_is_lost_only_where_its_queue_lets_go_of_it_also_in_recovery(on_re
     assert not_ok(verdict) == ({(f"worker > redis: {broken}", "kill"): ["LOST"]} if broken else {})
     assert verdict["valid"] is (broken is None)
     with chdir(tmp_path):
-        assert ("[KILLED" in render_sweep(verdict)) == bool(broken)
+        assert ("[KILLED" in render_sweep(typed(SweepVerdict, verdict))) == bool(broken)
     for file in [*tmp_path.glob("store/*/sweep.*"), *tmp_path.glob("store/*/*/trials.json")]:
         assert "swordfish" not in file.read_text()
 
