@@ -14,7 +14,7 @@ class CausingTrial(Document, frozen=True, kw_only=True):
     group: str
     step: str
     fault: str
-    rival: str
+    rival: str | None
     was_alone: bool
 
 
