@@ -4,8 +4,8 @@ A refused connection counts as a failure if nothing was seen to be sent (`server
 write was read all the same, the adapter may have sent it in a way that can't be seen.
 
 An operation that adds a value is always doubted, since a read of that value is evidence against the
-inference. A dequeue or a delete that may have happened would explain any loss, without such evidence. So it
-is not doubted if a fault had already brought its node down.
+inference. A dequeue, a delete or a transfer that may have happened would explain any loss, without such
+evidence. So it is not doubted if a fault had already brought its node down.
 """
 
 from __future__ import annotations
@@ -27,6 +27,8 @@ if TYPE_CHECKING:
     from .finished_run import FinishedRun
     from .rules.attempts import Attempt
     from .rules.facts import Facts
+
+ADDS_A_VALUE = WRITES - {"transfer"} | {"cas"}
 
 
 def unless_inferred(check: CheckResult, run: FinishedRun, facts: Facts, timeout: float) -> CheckResult:
@@ -57,7 +59,7 @@ def doubted_failures(facts: Facts) -> list[Attempt]:
         one
         for one in facts.attempts.all
         if one.is_inferred and one.kind not in READS
-        if one.kind in {*WRITES, "cas"} or not _was_down(facts, one.node, one.invoked)
+        if one.kind in ADDS_A_VALUE or not _was_down(facts, one.node, one.invoked)
     ]
 
 

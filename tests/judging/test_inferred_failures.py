@@ -15,6 +15,8 @@ from tests.judging.stories import asked, facts
         ("dequeue", 5.5, False),
         ("dequeue", 6.5, False),  # the node is still starting
         ("delete", 9, True),
+        ("transfer", 4.5, True),
+        ("transfer", 5.5, False),
     ],
 )
 def test_what_removes_a_value_is_doubted_unless_its_node_was_down(function, start, is_doubted):
