@@ -15,7 +15,7 @@ from splitbrain.campaign.schedule import Schedule
 from splitbrain.campaign.summary import summarise
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.store.run_journals import RunResult
-from tests.fixtures.results import printed
+from tests.fixtures.results import as_summary, printed
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 PLAN = """
@@ -56,15 +56,15 @@ def test_a_loss_of_throughput_is_missed_and_a_small_one_is_not(night):
     _, summary = night(2, 300)
     assert (summary["exit_code"], summary["valid"]) == (3, True)
     assert "the median was 30" in summary["reason"]
-    assert 'failures="1"' in render_campaign_junit(summary)
-    assert "throughput>=90%" in render_campaign(summary)
+    assert 'failures="1"' in render_campaign_junit(as_summary(summary))
+    assert "throughput>=90%" in render_campaign(as_summary(summary))
 
 
 @pytest.mark.costly
 def test_a_bound_without_a_baseline_is_not_called_kept(night):
     _, summary = night(0, 500)
     assert [each["state"] for each in summary["bounds"]] == ["undecided", "kept"]
-    assert 'skipped="1"' in render_campaign_junit(summary)
+    assert 'skipped="1"' in render_campaign_junit(as_summary(summary))
 
 
 @pytest.mark.costly

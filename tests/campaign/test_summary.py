@@ -27,7 +27,7 @@ from splitbrain.store.findings.nights import NIGHTS, Night, read_nights, record_
 from splitbrain.store.findings.shapes import SIGNATURE
 from splitbrain.store.run_journals import RunResult
 from tests.campaign.tin import let_short_nights_pass
-from tests.fixtures.results import printed
+from tests.fixtures.results import as_summary, printed
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
 KNOWN = '[[known]]\n{what}\nuntil = {until}\nwhy = "ticket 12"\n'
@@ -100,13 +100,13 @@ def test_a_new_finding_outranks_everything(conclude):
 def test_a_run_that_was_refused_is_a_mistake_of_the_set_up(conclude):
     refused = {"verdict": "failed", "reason": "a file is missing", "causes": ("never-came-up", "set-up")}
     summary = conclude(refused, plan='on = "local"')
-    assert (summary["exit_code"], "outage" in render_campaign(summary)) == (64, False)
+    assert (summary["exit_code"], "outage" in render_campaign(as_summary(summary))) == (64, False)
 
 
 @pytest.mark.costly
 def test_a_night_repeats_the_alarm_of_a_run_that_passed(conclude):
     summary = conclude({**VALID, "alarm": ".env was left out."}, plan='on = "local"')
-    assert ".env was left out." in render_campaign(summary, width=1000)
+    assert ".env was left out." in render_campaign(as_summary(summary), width=1000)
 
 
 @pytest.mark.costly
@@ -119,7 +119,7 @@ def test_the_page_has_no_control_characters_of_a_crash(conclude):
 def test_runs_that_could_not_be_carried_out_are_no_pass(conclude):
     summary = conclude(VALID, {"verdict": "failed", "reason": "died"})
     assert summary["exit_code"] == 70
-    assert '<error message="died"' in render_campaign_junit(summary)
+    assert '<error message="died"' in render_campaign_junit(as_summary(summary))
 
 
 @pytest.mark.costly
@@ -127,7 +127,7 @@ def test_junit_keeps_its_names_from_night_to_night_and_has_the_reason_in_its_tex
     def report(*runs):
         summary = conclude(*runs) | {"campaign": f"night of {len(runs)} runs"}
         shutil.rmtree(tmp_path / "store")
-        return ET.fromstring(render_campaign_junit(summary))
+        return ET.fromstring(render_campaign_junit(as_summary(summary)))
 
     green = report(VALID)
     red = report(VALID, VALID, {"verdict": "failed", "reason": "died"})
@@ -139,7 +139,7 @@ def test_junit_keeps_its_names_from_night_to_night_and_has_the_reason_in_its_tex
 
 @pytest.mark.costly
 def test_junit_gives_two_alike_tests_names_of_their_own(conclude):
-    report = ET.fromstring(render_campaign_junit(conclude(plan='[[tests]]\nsystem = "raft"\n')))
+    report = ET.fromstring(render_campaign_junit(as_summary(conclude(plan='[[tests]]\nsystem = "raft"\n'))))
     names = [(case.get("classname"), case.get("name")) for case in report.iter("testcase")]
     assert len(names) == len(set(names))
 
@@ -198,7 +198,8 @@ def test_a_pass_names_the_workloads_and_faults_of_which_no_run_passed(conclude):
         {"register"},
     )
     assert all(
-        "Not tested: the workloads" in render(summary) for render in (render_campaign, render_campaign_page)
+        "Not tested: the workloads" in render(as_summary(summary))
+        for render in (render_campaign, render_campaign_page)
     )
 
 
@@ -300,7 +301,10 @@ def test_one_violation_that_did_not_repeat_is_no_pass(conclude):
 @pytest.mark.costly
 def test_every_report_names_the_finding_and_none_runs_what_a_system_said(conclude):
     summary = conclude(LOST, {"verdict": "valid", "workload": "kv", "faults": ("kill",)})
-    reports = [render(summary) for render in (render_campaign, render_campaign_junit, render_campaign_page)]
+    reports = [
+        render(as_summary(summary))
+        for render in (render_campaign, render_campaign_junit, render_campaign_page)
+    ]
     assert all(LOST_ID in each for each in reports)
     assert all("<b>lost" not in each for each in reports[1:])
     assert 'failures="2"' in reports[1]
@@ -309,14 +313,14 @@ def test_every_report_names_the_finding_and_none_runs_what_a_system_said(conclud
 @pytest.mark.costly
 def test_a_campaign_has_the_shape_of_every_verdict_and_verbose_adds_its_tables(conclude):
     summary = conclude(LOST, {**VALID, "faults": tuple(f"fault-{number}" for number in range(20))})
-    verdict, tests, evidence, limits, commands = render_campaign(summary, width=100).split("\n\n")
+    verdict, tests, evidence, limits, commands = render_campaign(as_summary(summary), width=100).split("\n\n")
     assert verdict.startswith("INVALID  1 finding needs attention")
     assert tests == "  INVALID  raft on sim: 2 runs, 1 failed"
     assert evidence.startswith(f"Committed entry lost; no effect on clients was found\n    {LOST_ID}")
     assert "kinds of fault" in limits
     assert commands.startswith(f"report: {summary['folder']}/report.html\nnext:   splitbrain findings")
-    assert "fault-19 1" in render_campaign(summary, width=1000, verbose=True)
-    assert render_campaign(conclude(VALID), width=100).count("\n") < 12
+    assert "fault-19 1" in render_campaign(as_summary(summary), width=1000, verbose=True)
+    assert render_campaign(as_summary(conclude(VALID)), width=100).count("\n") < 12
 
 
 @pytest.mark.costly
@@ -326,9 +330,11 @@ def test_a_test_is_unknown_when_explore_would_call_its_runs_too_few(conclude, ru
     word = "UNKNOWN" if barely else "VALID"
     assert summary["exit_code"] == 2 * barely
     assert (f"raft on sim had {runs} run" in summary["reason"]) is barely
-    assert f"  {word:<7}  raft on sim under kill: {runs} run" in render_campaign(summary, width=1000)
+    assert f"  {word:<7}  raft on sim under kill: {runs} run" in render_campaign(
+        as_summary(summary), width=1000
+    )
     assert f'<th scope="row">{word}</th>' in render_campaign_page(summary)
-    case = ET.fromstring(render_campaign_junit(summary)).find("testcase")
+    case = ET.fromstring(render_campaign_junit(as_summary(summary))).find("testcase")
     assert (case.get("classname"), case.find("error") is not None) == ("tests", barely)
     assert [undone["what"] for undone in summary["undone"]] == ["runs"] * barely
 
@@ -414,7 +420,7 @@ def test_a_night_tells_what_became_of_an_earlier_finding(conclude, nights, repla
     summary = conclude(run, before=earlier(*nights, tonight=replay))
     assert summary["exit_code"] == code
     assert [each["told"][: len(told)] for each in summary["findings"]] == ([told] if told else [])
-    assert (told or "No violation") in render_campaign(summary)
+    assert (told or "No violation") in render_campaign(as_summary(summary))
     assert (told or "No finding is new") in render_campaign_page(summary)
 
 

@@ -245,4 +245,5 @@ def test_a_bug_is_not_gone_before_each_new_call_was_struck(stored, tmp_path, bug
     def run_plan(aimed):
         return (violated if aimed.faults[0].when.effect == bug_is_at else passed), fixed
 
-    assert repeat_failure(failed, lambda: (missed, fixed), print, run_plan=run_plan).result == result
+    answer = repeat_failure(failed, lambda: (missed, fixed), print, run_plan=run_plan)
+    assert answer.repetitions.result == result
