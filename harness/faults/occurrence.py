@@ -100,6 +100,8 @@ class Occurrence:
     observations: list[Observation] = field(default_factory=list)
     pending: int = 0
     due: int | None = None
+    injected: int = 0
+    """When the actions that begin the fault were ordered."""
     watch: Watch | None = None
     triggered: str | None = None
     """The node at which the fault's trigger fired."""
@@ -134,6 +136,15 @@ class Occurrence:
         return (
             now if self.entry.at is None or self.fault.is_slow_to_begin else round(self.entry.at * SECOND)
         ) + self.lasts
+
+    def time_to_be_seen(self, now: int) -> int:
+        """Return for how long a fault that has just come on stays on at least, in nanoseconds.
+
+        A busy host may need all of a fault's time to inject it, and no test message could then show its
+        effect. So such a fault gets that time back, up to half of its duration.
+        """
+        is_probed = self.injection is not None and bool(self.injection.took_effect.links)
+        return min(now - self.injected, self.lasts // 2) if is_probed else 0
 
     @property
     def nodes(self) -> tuple[str, ...]:

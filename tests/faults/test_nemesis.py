@@ -43,6 +43,18 @@ def test_a_killed_node_returns_under_a_new_pid_and_that_is_the_evidence(stage):
     assert scene.whole
 
 
+@pytest.mark.parametrize(("injecting", "ended"), [(0.5, 3.0), (1.5, 3.5), (5.0, 7.0)])
+def test_a_delay_that_a_busy_host_is_slow_to_inject_stays_on_until_it_can_be_seen(stage, injecting, ended):
+    scene = stage(plan(fault("s", "slow", 1.0, 2.0, "all")))
+    set_links = scene.cluster._set_links
+    scene.cluster._set_links = lambda ticket, action: scene.cluster.later(
+        round(injecting * SECOND), lambda: set_links(ticket, action)
+    )
+    record = scene.run(10).record("s")
+    assert record.took_effect is True
+    assert record.ended / SECOND == pytest.approx(ended, abs=0.01)
+
+
 def test_a_kill_after_which_the_old_pid_survives_had_no_effect(stage):
     scene = stage(plan(fault("k", "kill", 1.0, 2.0, ("n2",))))
     scene.cluster._end = lambda ticket, action: scene.cluster.done(

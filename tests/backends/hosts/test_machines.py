@@ -163,7 +163,7 @@ def test_a_correct_system_is_valid_under_faults_and_nothing_is_left(machines, ru
 @pytest.mark.every_push
 def test_with_sudo_a_server_gets_every_fault_and_no_privilege(machines, runs, wait_until):
     faults = [{"fault": name, "target": "all"} for name in ("slow", "connection-reset", "slow-disk")]
-    plan = runs.plan(*faults, {"fault": "partition"}, {"fault": "power-cut", "target": "n1"})
+    plan = runs.plan(*faults, {"fault": "partition"}, {"fault": "power-cut", "target": "n1"}, lasts=4)
     program = f"--program={shutil.which('etcd')}"
     with runs.start("etcd", program, plan, "--rate=50", *machines.options("cloud", "via=openssh")) as run:
         wait_until(runs.fault_is_on, 180)
