@@ -47,6 +47,12 @@ def test_the_first_minute_has_each_fault_and_a_contest(store):
     assert set(case.plan(store).unclaimed) == {"slow", *brief}
 
 
+def test_a_node_that_has_caught_up_is_restarted_in_the_first_case(store):
+    (case,) = first_cases(store, 1)
+    mains = [episode.names[0] for episode in case.episodes]
+    assert mains[2:8] == ["partition", "partition", "partition", "blackout", "partition", "blackout"]
+
+
 def test_the_second_case_has_the_smallest_thresholds_and_the_failovers():
     first, second = first_cases(open_space(RunOptions("etcd")), 2)
     assert not first.settings
