@@ -44,7 +44,8 @@ if TYPE_CHECKING:
     from .explore_options import ExploreOptions
 
 
-DEFAULT_SECONDS = 300.0
+DEFAULT_SECONDS, ENOUGH_SECONDS = 300.0, 130.0
+"""Without a limit from the user, a search takes the longer time only if its runs don't make a pass."""
 SIMULATION_ONLY = ("every_crash", "case", "coverage")
 
 
@@ -72,6 +73,14 @@ def run_options(options: ExploreOptions) -> RunOptions:
     )
 
 
+def budget_of(options: ExploreOptions) -> Budget:
+    """Return the limits of a search."""
+    if options.seconds or options.seeds:
+        overtime = min(DEFAULT_OVERTIME, (options.seconds or 0) / 2)
+        return Budget(options.seconds, options.seeds, options.jobs, overtime)
+    return Budget(DEFAULT_SECONDS, None, options.jobs, DEFAULT_OVERTIME, enough=ENOUGH_SECONDS)
+
+
 def until_enough(search: RealSearch, is_enough: Callable[[Progress], bool]) -> Progress:
     """Run a search until `is_enough` or its budget stops it, and return its progress.
 
@@ -90,12 +99,10 @@ def explore_real(options: ExploreOptions, store: Path, console: Console) -> Real
     become_root(space.fixed.on or "", all_users=space.usual[space.workloads[0]].spec.is_of_compose_project)
     if options.faults is None and (left_out := strikes_left_out(space.system, space.fixed.on or "")):
         console.say(left_out)
-    seconds = options.seconds or (None if options.seeds else DEFAULT_SECONDS)
-    budget = Budget(seconds, options.seeds, options.jobs, min(DEFAULT_OVERTIME, (seconds or 0) / 2))
     search = RealSearch(
         space,
         store,
-        budget,
+        budget_of(options),
         options.first,
         may_fork=True,
         marks=marks_for_search(store),

@@ -141,6 +141,7 @@ class Machine:
         self.world = world
         self.now = 0.0
         self.runs = {}
+        self.interrupted = set()
 
     def sleep(self, _seconds):
         self.now += 0.5
@@ -153,6 +154,9 @@ class Machine:
 
     def has_ended(self, run):
         return not run.is_cut_off and self.now >= run.began + run.now / SECOND
+
+    def is_over(self, process):
+        return process in self.interrupted or self.has_ended(process.run)
 
     def verdict(self, process):
         run = process.run
@@ -174,8 +178,8 @@ class Machine:
         patch.setattr(follow_up, "judge_and_keep", self.judge_again)
         methods = {
             "__init__": lambda process, *arguments, **_: self.start(process, *arguments),
-            "interrupt": lambda _process: None,
-            "poll": lambda process: process.wait() if self.has_ended(process.run) else None,
+            "interrupt": lambda process: self.interrupted.add(process),  # noqa: PLW0108  to be bound
+            "poll": lambda process: process.wait() if self.is_over(process) else None,
             "wait": lambda process: process.stop(),
             "stop": lambda process: self.verdict(process),  # noqa: PLW0108  to be bound
         }

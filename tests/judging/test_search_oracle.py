@@ -8,6 +8,8 @@ import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
+from splitbrain.commands.explore_options import ExploreOptions
+from splitbrain.commands.explore_real import budget_of
 from splitbrain.report.real_search import render_search
 from splitbrain.search.real.essentials import NO_VARIATIONS
 from splitbrain.search.real.random_cases import RandomCases
@@ -79,6 +81,31 @@ def test_new_worlds_get_their_verdict(space, seeds):
 
 def ends(verdict):
     return verdict["valid"], [(each["state"], each["follow_ups"]) for each in verdict["suspicions"]]
+
+
+DEFAULT_BUDGET = budget_of(ExploreOptions(system="modelled", jobs=1))
+
+
+def test_without_a_limit_a_search_that_passes_ends_early(space):
+    verdict, _, _ = searched(space, World(budget=DEFAULT_BUDGET))
+    assert verdict["valid"] is True
+    assert 100 < verdict["seconds"] < 150
+
+
+def test_without_a_limit_a_search_goes_on_while_it_has_no_pass(space):
+    verdict, _, _ = searched(space, World(overload=(0, 200), budget=DEFAULT_BUDGET))
+    assert verdict["seconds"] > 200
+
+
+def test_a_limit_of_the_user_is_used_up(space):
+    budget = budget_of(ExploreOptions(system="modelled", seconds=300, jobs=1))
+    assert searched(space, World(budget=budget))[0]["seconds"] > 270
+
+
+def test_a_first_run_that_outlasts_the_limit_is_finished(space, monkeypatch):
+    monkeypatch.setattr(Budget, "warning", lambda *_: "")
+    verdict, _, _ = searched(space, World(budget=Budget(3, jobs=1, overtime=60)))
+    assert (verdict["runs"], verdict["cut_off"]) == (1, 0)
 
 
 def test_an_outage_under_a_short_fault_is_proved_under_a_longer_one(space):

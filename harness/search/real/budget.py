@@ -45,6 +45,8 @@ class Budget:
     """Whether a run is ended when the time is over. A follow-up is always finished."""
     last_start: float = inf
     """No run of any kind begins after so many seconds."""
+    enough: float = inf
+    """The time limit for new runs once those so far make a pass."""
 
     def end_of_new_cases(self, spent_on_follow_ups: float) -> float:
         """Return the time, in seconds from the start of the search, by which runs of new cases should end.

@@ -89,6 +89,11 @@ def verdict_of(
     )
 
 
+def passes(space: RealSpace, progress: Progress) -> bool:
+    """Return whether a search would be VALID if it ended now, and no finding were known."""
+    return _conclude(space, progress, lambda _: False).valid is True
+
+
 def _undecided(progress: Progress) -> UndecidedRealRuns:
     undecided = progress.undecided
     kept = {
