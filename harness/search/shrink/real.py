@@ -214,6 +214,9 @@ class PlanShrinker:
 
     def _candidates(self, plan: Plan) -> Iterator[tuple[Plan, int, int]]:
         """Yield smaller plans, each with how often it may pass and how often in a row it has to fail."""
+        # A script seldom works without one of its entries, but it repeats itself.
+        if all(fault.when and fault.when.is_of_chase for fault in plan.faults):
+            yield from ((shorter, 1, 2) for shorter in _with_half_of_a_script(plan))
         for tries in range(1, TRIES + 1):
             yield from ((smaller, tries, tries) for smaller in self._fewer(plan))
         # A failure gets rarer as its fault gets shorter, so these have to fail twice.
