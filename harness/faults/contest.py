@@ -22,13 +22,13 @@ If the system names no leader, both are restarted before they are paused, so tha
 then killed after the candidate's second or third round trip: one connects, and one may be a pre-vote.
 
 But such a system may also hold an election for each operation, as Paxos does. So first, the candidate writes
-and the rival reads the same keys, through a voter that is restarted again and again. After each restart the
-candidate's messages come first.
+new keys and the rival reads them at the same moment. The voter is restarted between the two phases of those
+proposals, and the candidate's messages then come first. That is repeated.
 """
 
 from __future__ import annotations
 
-from itertools import count
+from itertools import count, cycle, takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.systems.contract import SECOND
@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from .occurrence import Occurrence
     from .plan import PlannedFault
     from .script import Steps
+    from .status import Order
 
 FEWEST_NODES = 3
 # These are shares of `for`, which is about the longest time that the system takes to replace a leader.
@@ -53,8 +54,10 @@ PROPOSALS_SHARE = 0.55
 """If the system names no leader, this share of the contest goes to proposals, and the rest to elections."""
 IN_FLIGHT = 0.3
 """For how many delays the winner's first message is on its way before the voter is killed."""
-BEFORE_RESTART = (1.2, 4.0)
-"""For how many delays the two nodes make proposals before their voter is restarted."""
+ROUND_TRIPS = (1, 1, 2)
+"""After how many round trips of the two proposals their voter is restarted, in turn. One may only connect."""
+CHECKS = 6
+"""How many reads of the rival check the outcome of two proposals. They also renew its connections."""
 
 
 class _Means(NamedTuple):
@@ -173,14 +176,20 @@ class Contest(FaultScript):
         candidate, rival, _ = parts
         cut = self._strike(self._entry, None, links=[[rival, candidate], [candidate, rival]])
         cut.divides_clients = False
-        apart = yield from self._begun(cut, self._strike(means.slow, (rival,), direction="out"))
-        self._orders = {candidate: "write", rival: "read"}
-        while self._now < end:
-            delay = yield from self._begun(self._strike(means.slow, (candidate,), direction="out"))
-            yield Wait(self._now + means.delays(self._random.uniform(*BEFORE_RESTART)))
+        apart = yield from self._begun(cut)
+        resting: dict[str, Order] = {candidate: "rest", rival: "rest"}
+        for round_trips in takewhile(lambda _: self._now < end, cycle(ROUND_TRIPS)):
+            self._orders = resting
+            delays = [self._strike(means.slow, (node,), direction="out") for node in (candidate, rival)]
+            candidates_delay, rivals_delay = yield from self._begun(*delays)
+            self._orders = {candidate: "write", rival: "race"}
+            yield Wait(self._now + means.delays(round_trips + IN_FLIGHT))
+            self._orders = resting
             down = yield from self._begun(self._restart_of_voters(parts, means))
-            yield from self._undone([*delay, *down])
-            yield self._wait_for(RIVALS_TURN / 2, [rival], 2)
+            yield from self._undone([candidates_delay, *down])
+            yield from self._undone([rivals_delay])
+            self._orders = {candidate: "rest", rival: "read"}
+            yield self._wait_for(RIVALS_TURN / 2, [rival], CHECKS)
         self._orders = {}
         yield from self._undone(apart)
 

@@ -3,7 +3,8 @@
 A write would make a new leader commit an entry of its own, after which it is safe. So readers ask, in turn,
 for the key of the last write that was acknowledged, those of later writes that have timed out, and those of
 open ones. Clients rest during an election, since they would otherwise still hang in a request for the old
-leader when the new one has to be asked. Each write has a new key. No operation is added.
+leader when the new one has to be asked. Clients that race read only the keys of open writes. Each write has
+a new key. No operation is added.
 """
 
 from __future__ import annotations
@@ -67,11 +68,12 @@ class ScriptedClients(Generator):
 
     def op(self, context: Context) -> Answer:
         orders = self._status().clients
-        if "read" not in orders.values():
+        if {"read", "race"}.isdisjoint(orders.values()):
             self._reads = 0  # a new leader's first read is the one that counts
         if orders and context.free:
             threads = range(len(context.processes))
-            resting = sum(1 << thread for thread in threads if orders.get(self._node_of(thread)) == "rest")
+            idle = ("rest",) if self._being_written else ("rest", "race")
+            resting = sum(1 << thread for thread in threads if orders.get(self._node_of(thread)) in idle)
             context = context._replace(free=context.free & ~resting)
             if not context.free:
                 return Pending(context.time + POLL), self
@@ -85,7 +87,9 @@ class ScriptedClients(Generator):
     def _operation_for(self, order: Order | None) -> Any:
         """Return the operation that a client sends under an order, or None for one of the workload."""
         keys = list(dict.fromkeys([*self._acknowledged, *self._in_doubt, *self._being_written.values()]))
-        if keys and order == "read":
+        if order == "race":
+            keys = list(self._being_written.values())
+        if keys and order in ("read", "race"):
             return self._workload.read_back(keys[self._reads % len(keys)], self._options)
         if order == "write" and self._has_keys and self._some_key is not None:
             return write_of_new_key(self._workload, self._options, self._number, like=self._some_key)

@@ -67,3 +67,24 @@ def test_a_script_shrinks_as_a_whole():
     shrunk = PlanShrinker(fails, suspects=["kill"]).shrink(Plan(1, 20.0, 0.0, (*CONTEST, *others))).plan
     assert {fault.id for fault in tried[0].faults} == {fault.id for fault in CONTEST}
     assert [fault.planned_end for fault in shrunk.faults] == [4.0] * len(CONTEST)
+
+
+def test_a_script_is_shortened_before_it_is_taken_apart():
+    tried = []
+
+    def fails(plan):
+        tried.append(plan)
+        return len(plan.faults) == len(CONTEST)
+
+    PlanShrinker(fails, runs=6).shrink(Plan(1, 7.5, 0.0, CONTEST))
+    assert [fault.planned_end for fault in tried[1].faults] == [4.0] * len(CONTEST)
+
+
+def test_two_proposals_meet_a_restart_after_which_the_candidate_comes_first():
+    outcome, kinds = raft(script("contest", "kill"))
+    apart, candidate, rival, restart, *_ = outcome.strikes
+    assert kinds == ()
+    assert [*rival.target, *candidate.target] in apart.parameters["links"]
+    assert {*candidate.target, *rival.target, *restart.target} == {"n1", "n2", "n3"}
+    assert candidate.instant + 0.02 < restart.instant < candidate.instant + 2 * 0.02
+    assert candidate.planned_end < rival.planned_end

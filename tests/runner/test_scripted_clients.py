@@ -52,3 +52,13 @@ def test_only_the_clients_that_are_told_to_rest_do_so():
     assert clients.send("n3", "ok").process == 2
     clients.status.clients = {}
     assert clients.send("n2", "ok").process == 1
+
+
+def test_a_client_that_races_waits_for_an_open_write_and_reads_its_key():
+    clients = Clients()
+    clients.status.clients = {"n1": "write", "n2": "race"}
+    clients.send("n1", "ok")
+    assert isinstance(clients.send("n2", "ok"), Pending)
+    write = clients.send("n1", None)
+    read = clients.send("n2", "ok")
+    assert (read.f, read.key) == ("read", write.key)

@@ -102,3 +102,12 @@ def test_a_contest_finds_a_forgotten_vote_and_the_story_names_the_voter(tmp_path
     (voter,) = {"n1", "n2", "n3"}.difference(leaders)
     remark = story_of({**verdict, "violations": [violation]}).remarks[0]
     assert f"{voter} was restarted after answering {leaders[0]}, and then asked by {leaders[1]}." in remark
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+@pytest.mark.needs("nft")
+def test_a_contest_spares_a_correct_store_that_names_no_leader(tmp_path, fuse):
+    plan = TEXTBOOK.parents[1] / "docs/examples/plans/contest.json"
+    verdict = splitbrain.run(f"{TEXTBOOK}/stores.py:PaxosForgottenPromise", plan=plan, store=tmp_path)
+    assert not verdict.violations
