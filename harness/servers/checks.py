@@ -88,6 +88,10 @@ FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
     ),
     **dict.fromkeys(("startup", "recovery", "stop_grace", "max_staleness"), _SECONDS),
     **dict.fromkeys(("packages", "settings", "variations", "defaults"), _TABLE),
+    "other_sizes": (
+        "a tuple of numbers of servers, such as (5,)",
+        lambda value: isinstance(value, list | tuple) and all(type(n) is int and n > 0 for n in value),
+    ),
     "restart": ('True, False or "on-failure"', lambda value: value in (True, False, "on-failure")),
     "one_leader_per_term": ("True or False", lambda value: value is None or isinstance(value, bool)),
     "once": ("True or False", lambda value: isinstance(value, bool)),

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 
 OTHER_SIZE = 5
-"""A cluster of three nodes of one role is also tried with this many."""
+"""A cluster of three nodes in Python is also tried with this many, unless its role is `fixed`."""
 
 
 @dataclass(frozen=True)
@@ -130,11 +130,8 @@ def open_space(options: RunOptions) -> RealSpace:
     if options.bugs:  # the bug's own comes first
         workloads = tuple(dict.fromkeys((spec.workload, *workloads)))
     sizes = [options.nodes]
-    resizable = len(spec.members) == 3 and [role.fixed for role in system.roles.values()] == [False]
-    # Servers without a leader may keep three copies however many they are, and then not any majority serves.
-    resizable &= not can(system, OWN_CLIENT) or bool(system.leaders)
-    if options.nodes is None and resizable and not is_program and not options.hosts:
-        sizes.append(str(OTHER_SIZE))
+    if options.nodes is None and not is_program and not options.hosts:
+        sizes += map(str, _other_sizes(system, len(spec.members)))
     clusters = {size: prepare(replace(quiet, nodes=size)) for size in sizes}
     usual = {name: prepare(replace(quiet, workload=name)) for name in workloads}
     # Workers have a pace of their own. More load would only be a backlog, for which each run has to wait.
@@ -225,3 +222,14 @@ def _claimed(system: type[System]) -> tuple[str, ...]:
     if usual is not None and not usual and can(system, UNDESCRIBED):
         return ("partition",)  # nothing is known of an executable; this is the one fault that Maelstrom has
     return tuple(dict.fromkeys((*system.tolerated(), *(usual or ()))))
+
+
+def _other_sizes(system: type[System], usual: int) -> Sequence[int]:
+    """Return the numbers of nodes that a search tries besides the `usual` one.
+
+    A server may be built for three nodes, and take any two for a majority. So its adapter has to name them.
+    """
+    if can(system, OWN_CLIENT):
+        return [size for size in getattr(system, "other_sizes", ()) if size != usual]
+    is_resizable = usual == 3 and [role.fixed for role in system.roles.values()] == [False]
+    return [OTHER_SIZE] if is_resizable else []

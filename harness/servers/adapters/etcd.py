@@ -12,6 +12,7 @@ from splitbrain.servers.lean_http import LeanSession
 class Etcd(Servers):
     """etcd: a key-value store on Raft."""
 
+    other_sizes = (5,)
     port = 2379
     one_leader_per_term = False  # `raftTerm` is that of the last applied entry, so a new leader's lags
     packages = {"etcd": "etcd-server"}

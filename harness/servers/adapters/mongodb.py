@@ -35,6 +35,7 @@ class Db(NamedTuple):
 class MongoDB(Servers):
     """A MongoDB replica set of three, with write concern `w` and read concern `read_concern`."""
 
+    other_sizes = (5,)
     port = 27017
     one_leader_per_term = True
     packages = {"mongod": "mongodb from conda-forge"}

@@ -33,6 +33,7 @@ from splitbrain.servers import Failed, ServerNode, Servers, maintenance
 class Nats(Servers):
     """Three NATS servers with one JetStream stream on disk, replicated to all of them."""
 
+    other_sizes = (5,)
     port = 4222
     packages = {"nats-server": "nats-server"}
     workloads = ("set", "queue", "watch")

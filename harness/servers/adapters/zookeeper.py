@@ -26,6 +26,7 @@ JAR = "/usr/share/java/zookeeper.jar"
 class ZooKeeper(Servers):
     """Three ZooKeeper servers. A client reads from its own server, after a `sync` if that setting is true."""
 
+    other_sizes = (5,)
     port = 2181
     one_leader_per_term = False  # a new leader can answer before its zxid has the new epoch
     packages = {"java": "default-jre-headless", JAR: "zookeeper"}

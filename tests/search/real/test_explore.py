@@ -156,8 +156,19 @@ def test_the_first_run_of_a_search_has_the_defaults(etcd):
         assert (case.settings, case.nodes, case.is_heavy, case.workload) == ({}, None, False, "register")
 
 
-def test_only_servers_with_a_leader_are_tried_with_five_nodes(etcd):
-    assert (list(etcd.rooms), list(open_space(RunOptions("valkey-cluster")).rooms)) == ([None, "5"], [None])
+def test_servers_are_tried_only_with_the_sizes_that_their_adapter_names(etcd):
+    store = Path(__file__).parents[3] / "benchmarks/textbook/stores.py:RaftForgottenVote"
+    assert list(etcd.rooms) == [None, "5"]
+    assert list(open_space(RunOptions(str(store))).rooms) == [None]
+
+
+@pytest.mark.parametrize(
+    ("line", "sizes"), [("pass", [None, "5"]), ("nodes = 1", [None]), ("other_sizes = (3, 7)", [None, "7"])]
+)
+def test_an_adapter_inherits_the_other_sizes_only_with_the_usual_one(tmp_path, line, sizes):
+    adapter = tmp_path / "mine.py"
+    adapter.write_text(f"from splitbrain.servers.adapters import etcd\nclass Mine(etcd.Etcd):\n    {line}\n")
+    assert list(open_space(RunOptions(f"{adapter}:Mine")).rooms) == sizes
 
 
 @pytest.mark.costly
