@@ -197,9 +197,8 @@ def searched(space, world, *, keep_going=False):
     machine = Machine(world)
     with TemporaryDirectory() as store, pytest.MonkeyPatch.context() as patch:
         machine.install(patch)
-        progress = search.RealSearch(space, Path(store), world.budget, world.seed).run(
-            lambda now: bool(now.findings) and not keep_going
-        )
+        real = search.RealSearch(space, Path(store), world.budget, world.seed, fails_fast=not keep_going)
+        progress = real.run(lambda now: bool(now.findings) and not keep_going)
     return (
         printed(verdict_of(space, progress, world.seed)),
         progress,

@@ -12,6 +12,7 @@ from splitbrain.commands.explore_options import ExploreOptions
 from splitbrain.commands.explore_real import budget_of
 from splitbrain.report.real_search import render_search
 from splitbrain.search.real.essentials import NO_VARIATIONS
+from splitbrain.search.real.follow_up import PlannedRun
 from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.results import RealVerdict
 from splitbrain.search.real.runs import Capacity
@@ -106,6 +107,19 @@ def test_a_first_run_that_outlasts_the_limit_is_finished(space, monkeypatch):
     monkeypatch.setattr(Budget, "warning", lambda *_: "")
     verdict, _, _ = searched(space, World(budget=Budget(3, jobs=1, overtime=60)))
     assert (verdict["runs"], verdict["cut_off"]) == (1, 0)
+
+
+def test_only_the_first_two_runs_are_checked_as_they_go(space, monkeypatch):
+    start = PlannedRun.start
+    fail_fast = []
+
+    def spy(planned, *arguments, **how):
+        fail_fast.append(how["fail_fast"])
+        return start(planned, *arguments, **how)
+
+    monkeypatch.setattr(PlannedRun, "start", spy)
+    searched(space, World(budget=Budget(runs=3, jobs=2)))
+    assert fail_fast == [True, True, False]
 
 
 def test_an_outage_under_a_short_fault_is_proved_under_a_longer_one(space):
