@@ -310,6 +310,12 @@ def test_the_age_of_a_recycled_server_counts_from_its_own_start():
     assert stays_up(record, 31, asked("n2", 0, 11), faults=[fault(9, 10)]) == ""
 
 
+@pytest.mark.parametrize(("busy_since", "expected"), [(38, "CRASH"), (6, "")])
+def test_a_server_is_not_recycled_just_because_its_last_process_got_many_requests(busy_since, expected):
+    record = node("n2", killed(), *loop(6, 40, obeyed=True))
+    assert stays_up(record, 40, asked("n2", 0, 40), asked("n2", busy_since, 40)) == expected
+
+
 def with_child(status=SEGFAULT, log="", *, was_up=True):
     return incarnation(-1, child_crashes=(ChildCrash(time=ns(7), status=status, log=log, was_up=was_up),))
 

@@ -9,8 +9,8 @@ time for which a node may fail to serve. With a timeout of 12 s:
   either, the server is in a crash loop. That is a violation.
 
 Some servers are recycled: they exit with status 0 after a number of requests or seconds. That is no crash
-loop for a worker of jobs, or for a server that already exited before the faults. Any other server must last
-half as long as before the faults, or get half as many requests.
+loop for a worker of jobs, or for a server that already exited before the faults. Most processes of any other
+server must last half as long as the one before the faults, or get half as many requests.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
     restarted = [
         incarnation for incarnation in node.lives if incarnation.restarts and incarnation.end >= quiet.start
     ]
-    if restarted and _was_recycled(facts, node, restarted[-1]):
+    if _was_recycled(facts, node, restarted):
         return None
 
     short_incarnations = _last_short_incarnations(restarted, quiet, liveness_timeout)
@@ -123,15 +123,13 @@ def _has_had_its_time(facts: Facts, latest: IncarnationRecord, liveness_timeout:
     return is_warming_up or latest.end - facts.horizon >= liveness_timeout
 
 
-def _was_recycled(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
-    """Return whether a process exited by design after doing its work, as after a maximum number of jobs.
+def _was_recycled(facts: Facts, node: NodeRecord, exits: Sequence[IncarnationRecord]) -> bool:
+    """Return whether the last of some processes exited by design, as after a maximum number of jobs.
 
     Such exits are not a crash loop.
     """
-    worked = facts.first_work(node.name, incarnation.started)
-    has_worked = worked is not None and worked <= incarnation.end
-    has_exited_cleanly = incarnation.obeyed
-    if not (has_exited_cleanly and has_worked):
+    by_design = [each for each in exits if _has_exited_after_work(facts, node, each)]
+    if not by_design or by_design[-1] is not exits[-1]:
         return False
     # A server that only passes health checks shows no work done. It counts as recycled only if it already
     # exited before the faults. One that listens on a port may also be compared with its first process.
@@ -140,7 +138,15 @@ def _was_recycled(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
     )
     if node.name in facts.jobs or exited_before_faults:
         return True
-    return node.up_when == "listening" and _got_as_far_as_at_first(facts, node, incarnation)
+    # One process shows little, since the final operations bring many requests in a moment.
+    far_enough = sum(_got_as_far_as_at_first(facts, node, each) for each in by_design)
+    return node.up_when == "listening" and 2 * far_enough > len(by_design)
+
+
+def _has_exited_after_work(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
+    """Return whether a process did some work, and then exited cleanly."""
+    worked = facts.first_work(node.name, incarnation.started)
+    return incarnation.obeyed and worked is not None and worked <= incarnation.end
 
 
 def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
