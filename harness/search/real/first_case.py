@@ -47,10 +47,10 @@ def with_each_kind(
     if space.has_named_faults or len(space.system.roles) > 1 or has_dense_cases(space):
         return case
     if has_contest:
-        case = _with_what_fits(case, [contest(space, Random(f"contest/{case.seed}"))], seconds)
+        case = with_what_fits(case, [contest(space, Random(f"contest/{case.seed}"))], seconds)
     used = {name for episode in case.episodes for name in episode.names}
     names = [name for name in (space.faults if wanted is None else wanted) if name not in used]
-    return _with_what_fits(case, [_brief(generator, case, name) for name in names], seconds)
+    return with_what_fits(case, [_brief(generator, case, name) for name in names], seconds)
 
 
 def fits_contest(space: RealSpace, seconds: float) -> bool:
@@ -66,7 +66,7 @@ def with_failovers(space: RealSpace, case: RealCase, seconds: float) -> RealCase
     """
     random = Random(f"brief/{case.seed}")
     script = brief_leaders(space, random) if space.system.leaders else contest(space, random)
-    return _with_what_fits(case, [_leader_stays_down(space), script], seconds)
+    return with_what_fits(case, [_leader_stays_down(space), script], seconds)
 
 
 def seconds_with_recoveries(episodes: Iterable[Episode]) -> float:
@@ -74,7 +74,8 @@ def seconds_with_recoveries(episodes: Iterable[Episode]) -> float:
     return sum(episode.seconds + RECOVERY_SECONDS for episode in episodes)
 
 
-def _with_what_fits(case: RealCase, episodes: Iterable[Episode | None], seconds: float) -> RealCase:
+def with_what_fits(case: RealCase, episodes: Iterable[Episode | None], seconds: float) -> RealCase:
+    """Add those groups of faults to a case with which it lasts no longer than `seconds`."""
     for episode in filter(None, episodes):
         if seconds_with_recoveries((*case.episodes, episode)) <= seconds:
             case = case.followed_by(episode)

@@ -2,9 +2,10 @@
 
 Several kinds of case take turns. Most wait for the system to recover after each group of faults (an episode),
 and so also test that it serves (`generate.py`). Cases with lasting loss or delay on all nodes test only
-safety meanwhile (`weather.py`). Scenarios combine faults in ways that chance would not (`scenarios.py`), and
-storms let them overlap freely (`storms.py`). Nodes that report their effects mostly get the simulator's
-cases, which have such conditions and scenarios of their own (`dense.py`).
+safety meanwhile (`weather.py`), and so does one with a crowd of clients (`crowd.py`). Scenarios combine
+faults in ways that chance would not (`scenarios.py`), and storms let them overlap freely (`storms.py`). Nodes
+that report their effects mostly get the simulator's cases, which have such conditions and scenarios of their
+own (`dense.py`).
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from ...judging.conclusion.tally import by_reason
 from ...support.workers import cores
 from .cases import CONTEST, OUTAGE
 from .coverage import Feature, features_of
+from .crowd import crowd_case, has_crowds
 from .dead_nodes import with_dead_node, without_dead_node
 from .dense import DenseCases, calmed, has_dense_cases
 from .essentials import VARIED, essentials_in, essentials_of
@@ -74,6 +76,7 @@ class RandomCases:
         self._due = essentials_of(space)
         """The essentials that no run has had, except one that decided nothing."""
         self._passed: set[str] = set()
+        self._is_crowd_due = has_crowds(space)
         # Its pilot runs take seconds, during which the first case can run.
         self._dense = cache(partial(DenseCases, space))
 
@@ -81,11 +84,23 @@ class RandomCases:
         """Continue numbering the cases from `seed`, without forgetting the coverage of the earlier runs."""
         self._generator.seeds = count(seed)
 
+    @property
+    def is_urgent(self) -> bool:
+        """Whether the next case is one of the first, which find so much that they should not wait."""
+        return not self._has_dense and (self._turn < FIRST_CASES or self._is_crowd_due)
+
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
-        case = self._essential_case(seconds, may_be_heavy=may_be_heavy)
+        case = self._crowd_case(seconds) or self._essential_case(seconds, may_be_heavy=may_be_heavy)
         case = case or self._case_of_turn(seconds, may_be_heavy=may_be_heavy)
         self._due -= essentials_in(case)
         return case
+
+    def _crowd_case(self, seconds: float) -> RealCase | None:
+        """Return the case with a crowd, once. It comes before the long outage, and so before any pass."""
+        if self._turn < FIRST_CASES or not self._is_crowd_due:
+            return None
+        self._is_crowd_due = False
+        return crowd_case(self._generator, seconds)
 
     def _essential_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase | None:
         """Return a case with something that a pass needs, if the first cases have left that out."""

@@ -71,6 +71,11 @@ class UsualCases(RandomCases):
         self._seconds_ahead = 0.0
         """How many more seconds the plain runs have had than the generated cases."""
 
+    @property
+    def is_urgent(self) -> bool:
+        """Whether the next case should not wait. A campaign has time for all of them."""
+        return False
+
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
         if self._space.rooms and self._seconds_ahead > 0:
             longest = min(seconds, self._options.time_limit or seconds)

@@ -13,10 +13,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from ...faults.kinds.connections import LostReply
 from ...faults.plan import PlannedFault
 from ..generate.distributions import draws
 from .cases import DENSE, Episode, RealCase
-from .first_case import seconds_with_recoveries, with_failovers
+from .first_case import seconds_with_recoveries, with_each_kind, with_failovers
 from .quick_faults import quick_faults
 from .scripts import has_brief_leaders
 
@@ -54,6 +55,9 @@ def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCas
     case = replace(case, episodes=(Episode(tuple(faults), DENSE),))
     if turn == 0:
         case = with_failovers(space, case, seconds)
+        # In the first case, this fault comes last and often finds no time.
+        retries = space.faults.keys() & {LostReply.name}
+        case = with_each_kind(generator, case, seconds, retries, has_contest=False)
     has_time = seconds > max(2 * lasts, seconds_with_recoveries(case.episodes) + lasts / 2)
     return generator.with_episodes(case, tasks, seconds) if has_time and not has_failovers else case
 

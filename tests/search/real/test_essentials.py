@@ -61,9 +61,15 @@ def test_the_second_case_has_the_smallest_thresholds_and_the_failovers():
     assert ["others", "leader"] in [[fault.target for fault in each.faults] for each in second.episodes]
 
 
-def test_a_pass_needs_a_long_outage_and_gets_it_in_the_third_run(store):
-    cases = first_cases(store, 3)
-    verdict = verdict_after(store, cases[:2])
+def test_the_second_case_loses_replies_since_the_first_may_find_no_time_for_that(store):
+    source = RandomCases(store, 0, Progress())
+    _, second = (source.next_case(50, may_be_heavy=True) for _ in range(2))
+    assert ["lost-reply"] in [episode.names for episode in second.episodes]
+
+
+def test_a_pass_needs_a_long_outage_and_gets_it_in_the_fourth_run(store):
+    cases = first_cases(store, 4)
+    verdict = verdict_after(store, cases[:3])
     assert verdict["valid"] == "unknown"
     assert "no run that passed had a long outage." in verdict["reason"]
     verdict = verdict_after(store, cases)
@@ -73,7 +79,7 @@ def test_a_pass_needs_a_long_outage_and_gets_it_in_the_third_run(store):
 
 def test_a_pass_needs_a_contest_and_a_variation(store):
     varied = replace(store, variations={"bug": [False]})
-    first, *others = (replace(case, settings={}) for case in first_cases(varied, 3))
+    first, *others = (replace(case, settings={}) for case in first_cases(varied, 4))
     first = replace(first, episodes=tuple(each for each in first.episodes if each.length != "contest"))
     reason = verdict_after(varied, [first, *others])["reason"]
     assert "a contested election, nor one of its `variations`." in reason
@@ -81,7 +87,7 @@ def test_a_pass_needs_a_contest_and_a_variation(store):
 
 def test_what_an_undecided_run_had_comes_again(store):
     source = RandomCases(store, 0, Progress())
-    first, *_ = (source.next_case(300, may_be_heavy=True) for _ in range(3))
+    first, *_ = (source.next_case(300, may_be_heavy=True) for _ in range(4))
     source.learn(ended(store, first, "unknown"), stored({}), None)
     assert "contest" in lengths(source.next_case(300, may_be_heavy=True))
 

@@ -54,6 +54,18 @@ def test_a_cluster_that_rests_for_a_moment_makes_no_room_for_another(monkeypatch
     assert answers[-1] is has_room
 
 
+@pytest.mark.parametrize(("cores", "idle", "has_room"), [(2, 0.4, True), (2, 0.2, False), (1, 0.4, False)])
+def test_an_urgent_run_needs_only_some_of_another_core(monkeypatch, cores, idle, has_room):
+    machine = {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": cores}
+    for name in machine:
+        monkeypatch.setattr(runs, name, partial(machine.get, name))
+    urgent = runs.Capacity(None)
+    usual = runs.Capacity(None)
+    machine.update(monotonic=2, _idle_seconds=2 * idle)
+    assert urgent.has_room(cores, ended=0, is_urgent=True) is has_room
+    assert not usual.has_room(cores, ended=0)
+
+
 def test_a_busy_machine_gets_some_light_clusters_until_one_has_an_outage(monkeypatch):
     for name, value in {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": 2}.items():
         monkeypatch.setattr(runs, name, lambda value=value: value)

@@ -9,8 +9,8 @@ from msgspec import structs
 
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.generate import CaseGenerator
+from splitbrain.search.real.progress import Progress
 from splitbrain.search.real.random_cases import RandomCases
-from splitbrain.search.real.search import Progress
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.storms import has_storms
 
@@ -29,7 +29,7 @@ def etcd():
 
 @pytest.fixture(scope="module")
 def cases(etcd):
-    return first_cases(etcd, 24)
+    return first_cases(etcd, 25)
 
 
 @pytest.mark.parametrize(("system", "fault"), [("etcd", "blackout"), (f"{ELECTED}:Elected", "kill")])
@@ -47,8 +47,8 @@ def test_a_blackout_comes_with_maintenance_and_with_other_faults(etcd):
     assert company - {"blackout", *etcd.tasks}
 
 
-def test_the_fourth_case_asks_a_leader_that_is_cut_off_and_then_restarts_the_nodes(etcd, cases):
-    cut, requests, restart, *_ = cases[3].plan(etcd).faults
+def test_the_fifth_case_asks_a_leader_that_is_cut_off_and_then_restarts_the_nodes(etcd, cases):
+    cut, requests, restart, *_ = cases[4].plan(etcd).faults
     assert (cut.parameters, requests.parameters) == ({"shape": "leader-alone"}, {"cut_off": True})
     assert cut.instant < requests.instant < requests.planned_end < cut.planned_end < restart.instant
     assert (restart.fault, restart.target) == ("kill", "all")
@@ -77,8 +77,8 @@ def test_cases_with_weather_vary_like_the_others(etcd, cases):
     assert all(len(case.episodes) > 1 for case in weather)
 
 
-def test_the_fifth_case_is_a_storm_of_many_short_faults(etcd, cases):
-    (storm,) = cases[4].episodes
+def test_the_sixth_case_is_a_storm_of_many_short_faults(etcd, cases):
+    (storm,) = cases[5].episodes
     disruptions = [fault for fault in storm.faults if fault.fault not in etcd.tasks]
     assert len(disruptions) >= 5
     assert max(fault.lasts for fault in disruptions) < etcd.system.recovery
@@ -102,7 +102,7 @@ def test_the_further_clients_of_a_heavy_load_come_with_more_patience(etcd, cases
 
 def test_scenarios_and_storms_do_not_crowd_out_long_outages(cases):
     outages = [case.seed for case in cases if case.episodes[0].length == "outage"]
-    assert (outages[0], len(outages)) == (2, 3)
+    assert (outages[0], len(outages)) == (3, 3)
 
 
 @pytest.mark.slow

@@ -1,0 +1,82 @@
+"""Generates the case in which a leader that is cut off goes on getting requests.
+
+With the usual load, each client of such a leader is soon stuck in a write, and gives up before the cut heals.
+So the leader gets few entries that it can't commit, serves no late read, and has nobody left to answer. This
+case has many patient clients that send little. The old leader's log then outgrows that of its successor.
+
+Nobody has claimed to serve so many clients, so only safety is tested, and a search can pass although this run
+decided nothing.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ...faults.kinds.partition import Partition
+from ...faults.kinds.process import Kill
+from ...faults.plan import PlannedFault
+from ...faults.slots import FIRST_CUT_SECONDS
+from ...faults.targets import OTHERS
+from .cases import DENSE, Episode, RealCase
+from .dense import has_dense_cases
+from .episodes import SHORTEST_SECONDS
+from .first_case import with_what_fits
+from .scripts import MAX_WAIT_SECONDS
+
+if TYPE_CHECKING:
+    from .generate import CaseGenerator
+    from .space import RealSpace
+
+CUT_SHARES = (0.5, 0.5, 0.7, 1.0)
+"""The cuts last for these shares of the usual time, so that one of them ends soon after the election."""
+DOWN_SECONDS, RESTART_SECONDS = 1.5, 0.1
+
+
+def has_crowds(space: RealSpace) -> bool:
+    """Return whether a search chooses its own load and faults, and a cluster can fail over during a cut."""
+    if space.has_named_faults or not space.varies_load or has_dense_cases(space):
+        return False
+    can_cut = type(space.faults.get(Partition.name)) is Partition
+    return can_cut and space.is_cluster and space.has_outages and space.system.recovery <= MAX_WAIT_SECONDS
+
+
+def crowd_case(generator: CaseGenerator, seconds: float) -> RealCase | None:
+    """Return a case with a crowd of clients and the default settings, or None if no cut fits `seconds`."""
+    space = generator.space
+    empty = RealCase(0, space.workloads[0], next(iter(space.rooms)), {}, is_heavy=False, is_crowded=True)
+    case = with_what_fits(empty, _cuts(space), seconds)
+    return replace(case, seed=next(generator.seeds)) if case.episodes else None
+
+
+def _cuts(space: RealSpace) -> list[Episode]:
+    """Return cuts of the leader, with kills if the system names it, or else cuts of any node."""
+    usual = min(FIRST_CUT_SECONDS, space.system.recovery)
+    lengths = [round(share * usual, 3) for share in CUT_SHARES]
+    if "leader" not in space.system.leaders:
+        return [Episode((_cut("one", seconds),), DENSE) for seconds in lengths]
+    if type(space.faults.get(Kill.name)) is not Kill or Kill.name not in space.system.tolerated():
+        return [Episode((_cut("leader", seconds),), DENSE) for seconds in lengths]
+    first, *others = map(_successor_dies, lengths)
+    return [first, _followers_restart(usual), *others, _followers_restart(usual)]
+
+
+def _cut(target: str, seconds: float) -> PlannedFault:
+    return PlannedFault("", Partition.name, seconds, 0.0, target=target)
+
+
+def _successor_dies(seconds: float) -> Episode:
+    """Return a cut at whose end the new leader dies, so that the old one has a say in the next election.
+
+    The followers are down at first, which gives the old leader's log a head start.
+    """
+    lasts = DOWN_SECONDS + seconds
+    followers = PlannedFault("", Kill.name, DOWN_SECONDS, 0.0, target=OTHERS)
+    successor = PlannedFault("", Kill.name, DOWN_SECONDS, round(lasts - SHORTEST_SECONDS, 3), target="leader")
+    return Episode((followers, _cut("leader", lasts), successor), DENSE)
+
+
+def _followers_restart(seconds: float) -> Episode:
+    """Return a cut that begins with a restart of the followers, who must remember the leader's lease."""
+    kill = PlannedFault("", Kill.name, RESTART_SECONDS, 0.0, target=OTHERS)
+    return Episode((kill, _cut("leader", seconds)), DENSE)
