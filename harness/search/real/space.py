@@ -230,6 +230,12 @@ def _other_sizes(system: type[System], usual: int) -> Sequence[int]:
     A server may be built for three nodes, and take any two for a majority. So its adapter has to name them.
     """
     if can(system, OWN_CLIENT):
-        return [size for size in getattr(system, "other_sizes", ()) if size != usual]
+        sizes = getattr(system, "other_sizes", ())
+        if sizes and len(system.roles) > 1:
+            raise UsageError(
+                f"The `other_sizes` of {system.name} don't say which of its roles should grow. Remove them, "
+                "and search another size with --nodes."
+            )
+        return [size for size in sizes if size != usual]
     is_resizable = usual == 3 and [role.fixed for role in system.roles.values()] == [False]
     return [OTHER_SIZE] if is_resizable else []
