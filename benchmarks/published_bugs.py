@@ -25,11 +25,12 @@ from machine import machine
 from saved_results import keep, read
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions
-from splitbrain.search.real.search import Budget, RealSearch
+from splitbrain.search.real.budget import Budget
+from splitbrain.search.real.search import RealSearch
 from splitbrain.search.real.space import open_space
 
 if TYPE_CHECKING:
-    from splitbrain.search.real.search import CaseRun, Progress
+    from splitbrain.search.real.progress import CaseRun, Progress
 
 SEEDS_A_TRY = 1000
 

@@ -21,8 +21,8 @@ from ..report.progress import LiveLine
 from ..report.real_search import progress_line
 from ..runner.prepare import RunOptions
 from ..search.known_bugs import marks_for_search
-from ..search.real.budget import DEFAULT_OVERTIME
-from ..search.real.search import Budget, Progress, RealSearch
+from ..search.real.budget import DEFAULT_OVERTIME, Budget
+from ..search.real.search import RealSearch
 from ..search.real.shrink_run import shrink_run
 from ..search.real.space import open_space
 from ..search.real.verdict import verdict_of
@@ -39,6 +39,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.system import System
 
+    from ..search.real.progress import Progress
     from ..search.real.results import RealVerdict
     from .console import Console
     from .explore_options import ExploreOptions

@@ -17,7 +17,8 @@ from ..errors import UsageError
 from ..plugins import registry
 from ..plugins.source_files import source_of
 from ..report.progress import LiveLine
-from ..search.real.search import Budget, RealSearch
+from ..search.real.budget import Budget
+from ..search.real.search import RealSearch
 from ..search.real.space import RealSpace, open_space
 from ..servers.launch import PREPARED
 from ..support.files import replace_file
@@ -33,7 +34,7 @@ from .explore_real import run_options, until_enough
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..search.real.search import Progress
+    from ..search.real.progress import Progress
     from ..sweep.results import SweepVerdict
     from ..sweep.steps import Steps
     from .console import Console

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from ..faults.plan import Plan
     from ..runner.prepare import RunOptions
-    from ..search.real.search import CaseRun
+    from ..search.real.progress import CaseRun
     from ..search.real.space import RealSpace
     from ..store.stored_verdict import StoredVerdict
     from .steps import Observed, Steps

@@ -30,7 +30,7 @@ from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.search.mutate import search as mutate_search
 from splitbrain.search.real import space as real_space
 from splitbrain.search.real.cases import RealCase
-from splitbrain.search.real.search import CaseRun, Progress
+from splitbrain.search.real.progress import CaseRun, Progress
 from splitbrain.search.real.verdict import verdict_of as verdict_of_real
 from splitbrain.search.replay.regression import Regression
 from splitbrain.search.results import ViolatedKind

@@ -18,6 +18,7 @@ from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.second_runs import second_run_of
 from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.real import follow_up, search
+from splitbrain.search.real.budget import Budget
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.support.child import Child
@@ -27,7 +28,7 @@ from tests.fixtures.results import printed, stored
 from tests.judging.model import NEEDED, RECOVERY, STARTUP, TICK, Cluster, Defect, Modelled, Run
 
 FAULTS = ("kill", "pause")
-TWO_MINUTES = search.Budget(120, jobs=1)
+TWO_MINUTES = Budget(120, jobs=1)
 ADAPTER = f"""
 from splitbrain.servers import Servers
 
@@ -55,7 +56,7 @@ class World:
     """Whether the machine is measured to be starved, although clusters can serve on it."""
     overload: tuple[int, int] = (0, 0)
     """The seconds of the search between which it is so starved that all operations time out."""
-    budget: search.Budget = TWO_MINUTES
+    budget: Budget = TWO_MINUTES
     seed: int = 0
 
 

@@ -10,13 +10,14 @@ from hypothesis import strategies as st
 
 from splitbrain.commands.explore_options import ExploreOptions
 from splitbrain.commands.explore_real import budget_of
+from splitbrain.faults.kinds.partition import Partition
 from splitbrain.report.real_search import render_search
+from splitbrain.search.real.budget import Budget
 from splitbrain.search.real.essentials import NO_VARIATIONS
 from splitbrain.search.real.follow_up import PlannedRun
 from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.results import RealVerdict
 from splitbrain.search.real.runs import Capacity
-from splitbrain.search.real.search import Budget
 from splitbrain.support.documents import typed
 from tests.judging.model import NEEDED
 from tests.judging.searches import FAULTS, World, modelled_space, searched
@@ -109,7 +110,11 @@ def test_a_first_run_that_outlasts_the_limit_is_finished(space, monkeypatch):
     assert (verdict["runs"], verdict["cut_off"]) == (1, 0)
 
 
-def test_only_the_first_two_runs_are_checked_as_they_go(space, monkeypatch):
+@pytest.mark.parametrize("has_crowds", [False, True])
+def test_only_the_first_two_runs_and_the_crowd_are_checked_as_they_go(space, monkeypatch, has_crowds):
+    if has_crowds:
+        faults = {**space.faults, Partition.name: Partition()}
+        space = replace(space, faults=faults, has_named_faults=False)
     start = PlannedRun.start
     fail_fast = []
 
@@ -118,8 +123,8 @@ def test_only_the_first_two_runs_are_checked_as_they_go(space, monkeypatch):
         return start(planned, *arguments, **how)
 
     monkeypatch.setattr(PlannedRun, "start", spy)
-    searched(space, World(budget=Budget(runs=3, jobs=2)))
-    assert fail_fast == [True, True, False]
+    searched(space, World(budget=Budget(runs=4, jobs=2)))
+    assert fail_fast == [True, True, has_crowds, False]
 
 
 def test_an_outage_under_a_short_fault_is_proved_under_a_longer_one(space):

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from splitbrain import __version__
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan
-from splitbrain.search.real.search import Progress
+from splitbrain.search.real.progress import Progress
 from splitbrain.store.findings.fingerprint import Fingerprint
 from splitbrain.sweep.grid import Experiment, Grid, Result, Script, resumed
 from splitbrain.sweep.steps import Observed, Steps

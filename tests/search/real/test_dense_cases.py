@@ -10,11 +10,13 @@ from msgspec import structs
 
 from splitbrain.judging.conclusion.summary import conclude_runs
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
+from splitbrain.search.real.budget import Budget
 from splitbrain.search.real.dead_nodes import with_dead_node, without_dead_node
 from splitbrain.search.real.dense import DenseCases, has_dense_cases
 from splitbrain.search.real.generate import CaseGenerator
+from splitbrain.search.real.progress import Progress
 from splitbrain.search.real.random_cases import RandomCases
-from splitbrain.search.real.search import Budget, Progress, RealSearch
+from splitbrain.search.real.search import RealSearch
 from splitbrain.search.real.space import open_space
 from tests.servers.test_runs import TOY, splitbrain
 

@@ -9,10 +9,12 @@ from msgspec import structs
 
 from splitbrain.errors import UsageError
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
+from splitbrain.search.real.budget import Budget
 from splitbrain.search.real.coverage import assertions_in, features_of
 from splitbrain.search.real.generate import CaseGenerator
+from splitbrain.search.real.progress import CaseRun, Progress
 from splitbrain.search.real.random_cases import RandomCases
-from splitbrain.search.real.search import Budget, CaseRun, Progress, RealSearch
+from splitbrain.search.real.search import RealSearch
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.spec.record import read_record
@@ -169,6 +171,16 @@ def test_an_adapter_inherits_the_other_sizes_only_with_the_usual_one(tmp_path, l
     adapter = tmp_path / "mine.py"
     adapter.write_text(f"from splitbrain.servers.adapters import etcd\nclass Mine(etcd.Etcd):\n    {line}\n")
     assert list(open_space(RunOptions(f"{adapter}:Mine")).rooms) == sizes
+
+
+def test_a_toml_file_names_other_sizes_unless_it_has_several_roles(tmp_path):
+    calls = '[read]\nrun = "get"\nvalue = "(.+)"\nabsent = "^$"\n[write]\nrun = "put"\nok = "OK"\n'
+    server = 'start = "server"\nport = 7000\n'
+    (tmp_path / "one.toml").write_text(f"other_sizes = [5]\n{server}{calls}")
+    (tmp_path / "two.toml").write_text(f"other_sizes = [5]\n[roles.a]\n{server}[roles.b]\n{server}{calls}")
+    assert list(open_space(RunOptions(f"{tmp_path}/one.toml")).rooms) == [None, "5"]
+    with pytest.raises(UsageError, match="`other_sizes` of two don't say which of its roles"):
+        open_space(RunOptions(f"{tmp_path}/two.toml"))
 
 
 @pytest.mark.costly
