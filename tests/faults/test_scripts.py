@@ -9,6 +9,7 @@ from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.spec.run_spec import places
+from splitbrain.systems.quorum_kv.system import QuorumKv
 from splitbrain.systems.raft import RaftSystem
 from tests.faults.test_chase import raft_under
 
@@ -88,3 +89,14 @@ def test_two_proposals_meet_a_restart_after_which_the_candidate_comes_first():
     assert {*candidate.target, *rival.target, *restart.target} == {"n1", "n2", "n3"}
     assert candidate.instant + 0.02 < restart.instant < candidate.instant + 2 * 0.02
     assert candidate.planned_end < rival.planned_end
+
+
+def test_without_a_named_leader_the_voter_is_killed_after_the_candidates_round_trips():
+    faults = tuple(replace(fault, when=replace(fault.when, until=12.0)) for fault in CONTEST)
+    members = places(QuorumKv.members({"replica": 3}))
+    case = replace(raft_under(), system="quorum-kv", members=members, plan=Plan(1, 12.0, 0.0, faults))
+    strikes = simulate(case, resolve(case)).strikes
+    candidates = [strike for strike in strikes if strike.fault == "pause"][1::2]
+    kills = [strike.instant for strike in strikes if strike.fault == "kill"]
+    waits = [min(at for at in kills if at >= each.planned_end) - each.planned_end for each in candidates]
+    assert [wait // 0.02 for wait in waits] == [2, 3]
