@@ -222,10 +222,13 @@ def wait_for_another_leader(cluster):
 @on_redis
 def test_a_final_read_in_the_middle_of_a_scenario_may_be_stale():
     with Cluster(CutOffReplica) as cluster:
-        cluster.isolate("n2")
+        # Until the replica follows, the primary may send it nothing that a partition could stop.
         cluster.call("add", "set", 1, at="n1")
+        cluster.run_until(lambda: cluster.call("final-read", "set", at="n2") == [1])
+        cluster.isolate("n2")
+        cluster.call("add", "set", 2, at="n1")
         cluster.run(0.3)  # so that the partition has certainly stopped a packet
-        assert cluster.call("final-read", "set", at="n2") == []
+        assert cluster.call("final-read", "set", at="n2") == [1]
 
 
 @on_redis
