@@ -101,8 +101,9 @@ def test_a_search_does_not_borrow_the_plan_or_the_settings_of_a_seeded_bug():
 def test_servers_get_lasting_loss_delay_and_slow_disks_on_all_nodes_under_other_faults():
     space = open_space(RunOptions("etcd"))
     source = RandomCases(space, 0, Progress())
-    cases = [source.next_case(60, may_be_heavy=False) for _ in range(20)]
-    weather = [case.episodes[0].faults for case in cases[1::5]]
+    cases = [source.next_case(60, may_be_heavy=False) for _ in range(21)]
+    in_rotation = [case for case in cases if not case.is_crowded]
+    weather = [case.episodes[0].faults for case in in_rotation[1::5]]
     assert [faults[0].fault for faults in weather] == ["lossy", "slow", "lossy", "slow-disk"]
     for first, *others in weather:
         assert (first.target, first.lasts > 10) == ("all", True)
