@@ -2,7 +2,7 @@
 
 With the usual load, each client of such a leader is soon stuck in a write, and gives up before the cut heals.
 So the leader gets few entries that it can't commit, serves no late read, and has nobody left to answer. This
-case has many patient clients that send little. The old leader's log then outgrows that of its successor.
+case has many clients that send little and wait long. The old leader's log then outgrows its successor's.
 
 Nobody has claimed to serve so many clients, so only safety is tested, and a search can pass although this run
 decided nothing.

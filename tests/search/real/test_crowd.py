@@ -1,4 +1,4 @@
-"""The case with many patient clients, in which a leader that is cut off goes on getting requests."""
+"""The case with many clients that wait long, in which a leader that is cut off goes on getting requests."""
 
 from dataclasses import replace
 from pathlib import Path
