@@ -63,6 +63,8 @@ WITHOUT_SESSIONS = frozenset(
     }
 )
 """The operations of built-in models that leave no state, such as a lock, in a client's connection."""
+LOCKING = frozenset({"acquire", "lock"})
+"""The operations after which a client's connection may hold a lock, in a workload without a model."""
 
 
 class Workload(ABC):
@@ -168,7 +170,9 @@ class Workload(ABC):
 
         It does so once after the faults. Override this if a connection holds something, such as a lock.
         """
-        return not self.model or WITHOUT_SESSIONS.issuperset(self.functions)
+        if self.model:
+            return WITHOUT_SESSIONS.issuperset(self.functions)
+        return LOCKING.isdisjoint(self.functions)
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """Return the operation with which a run reads a key at its very end, or None for none."""

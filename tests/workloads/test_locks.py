@@ -34,3 +34,15 @@ def test_each_process_goes_through_whole_critical_sections_until_it_crashes():
     assert all(re.fullmatch("(a|A(r*R){2}[wW][xX])*(A[rR]*[wW]?)?", each) for each in steps.values())
     written = [each.invocation.value for each in ended if each.invocation.f == "write"]
     assert len(set(written)) == len(written) > 100
+
+
+def test_a_run_keeps_the_connections_of_clients_that_may_hold_a_lock():
+    class Own(LockWorkload):
+        functions = ("lock", "unlock")
+
+    class Visits(LockWorkload):
+        functions = ("visit",)
+
+    assert not LockWorkload().may_reconnect()
+    assert not Own().may_reconnect()
+    assert Visits().may_reconnect()
