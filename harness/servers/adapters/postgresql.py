@@ -17,7 +17,8 @@ The usual verdicts of `splitbrain run` with PostgreSQL 15.18:
 
 Runs with power cuts often end as a CRASH. If the power fails just as PostgreSQL starts, its file
 `postmaster.pid` can be left empty. It then refuses to start until someone deletes that file. With
-`--spare postmaster.pid`, a power cut keeps what was written to it.
+`--spare postmaster.pid`, a power cut keeps what was written to it. The crash is then rare: it needs a cut
+between the creation of that file and its first write.
 
 The setting `isolation` chooses the level at which transactions run. They are checked for serializability
 whatever you choose, which is why the weaker levels fail above. To check for another level, add
