@@ -21,7 +21,7 @@ No operation is added, so the rate stays as it is.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
@@ -61,6 +61,12 @@ LEAD = SECOND // 4
 """For this long before such a fault, one client of every node only reads, so that it is then free."""
 FIRST_NUMBER = 5 * 10**8
 """Where the numbers of new keys and values begin. Those of a workload never get that high."""
+MAX_REFUSED_KEYS = 50
+"""Once a node has refused to write this many new keys during one fault, it is offered a refused one again.
+
+A node that refuses at once would otherwise use up thousands of keys, which the end of the run must all read.
+A refused write that takes effect still shows, unless a later write of its key is not refused.
+"""
 
 
 @dataclass
@@ -75,6 +81,16 @@ class _Cut:
     needs_answers: bool
     written: int = 0
     """How many operations the writers have sent."""
+    refused: list[Any] = field(default_factory=list)
+    """The new keys whose last write was refused."""
+
+    def track_refusals(self, event: Event) -> None:
+        """Keep `refused` up to date as an operation of `CutOffReads` itself begins or ends."""
+        if isinstance(event, Invocation):
+            if self.refused[-1:] == [event.key]:
+                self.refused.pop()
+        elif event.type == "fail" and is_write(event.invocation):
+            self.refused.append(event.invocation.key)
 
 
 class CutOffReads(Generator):
@@ -124,12 +140,17 @@ class CutOffReads(Generator):
             context = context._replace(free=context.free & ~(readers | held))
             if not context.free:
                 return Pending(context.time + HANGS_AFTER // 4), self
-            is_due = any(cut.writers >> context.free_thread() & 1 and cut.written % 2 == 0 for cut in cuts)
-            if is_due and self._workload.name in KEYED:
-                write = write_of_new_key(self._workload, self._options, self._number, like=self._last_written)
-                return self._offer(context, write)
+            due = [cut for cut in cuts if cut.writers >> context.free_thread() & 1 and cut.written % 2 == 0]
+            if due and self._workload.name in KEYED:
+                return self._offer(context, self._write_for(due[0]))
         answer, self._inner = self._inner.op(context)
         return answer, self
+
+    def _write_for(self, cut: _Cut) -> Any:
+        """Return a write of a key that should have no value yet."""
+        if len(cut.refused) > MAX_REFUSED_KEYS:
+            return self._workload.write_back(cut.refused[-1], self._options, self._number)
+        return write_of_new_key(self._workload, self._options, self._number, like=self._last_written)
 
     def _offer(self, context: Context, operation: Any) -> Answer:
         self._offered = context.invocation(**operation)
@@ -154,7 +175,10 @@ class CutOffReads(Generator):
             self._is_read_due = True
         if thread not in self._open:
             self._inner = self._inner.update(context, event)
-        elif not isinstance(event, Invocation):
+            return self
+        for cut in its_cuts:
+            cut.track_refusals(event)
+        if not isinstance(event, Invocation):
             del self._open[thread]
         return self
 
