@@ -61,6 +61,7 @@ def test_the_second_case_has_the_smallest_thresholds_and_the_failovers():
     assert ["others", "leader"] in [[fault.target for fault in each.faults] for each in second.episodes]
 
 
+@pytest.mark.needs("iptables")
 def test_the_second_case_loses_replies_since_the_first_may_find_no_time_for_that(store):
     source = RandomCases(store, 0, Progress())
     _, second = (source.next_case(50, may_be_heavy=True) for _ in range(2))
