@@ -1,5 +1,6 @@
 """A search gets to each kind of fault in its first runs, and passes only once it has tried the essentials."""
 
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -36,6 +37,11 @@ def ended(space, case, verdict="valid"):
 
 def verdict_after(space, cases):
     return printed(verdict_of(space, Progress([ended(space, case) for case in cases]), 0))
+
+
+def voter_and_rivals(verdict):
+    remark = story_of(verdict).remarks[0]
+    return re.search(r"(\w+) was restarted after answering (\w+), and then asked by (\w+)\.", remark).groups()
 
 
 def test_the_first_minute_has_each_fault_and_a_contest(store):
@@ -104,11 +110,13 @@ def test_whoever_names_the_faults_needs_no_others():
 def test_a_contest_finds_a_forgotten_vote_and_the_story_names_the_voter(tmp_path, fuse):
     plan = TEXTBOOK.parents[1] / "docs/examples/plans/contest.json"
     verdict = splitbrain.run(STORE, plan=plan, settings={"bug": True}, store=tmp_path).to_json()
-    (violation,) = (each for each in verdict["violations"] if each["kind"] == "ES")
-    leaders = [note["node"] for note in violation["evidence"]["notes"]]
-    (voter,) = {"n1", "n2", "n3"}.difference(leaders)
-    remark = story_of({**verdict, "violations": [violation]}).remarks[0]
-    assert f"{voter} was restarted after answering {leaders[0]}, and then asked by {leaders[1]}." in remark
+    assert verdict["valid"] is False
+    assert set(voter_and_rivals(verdict)) == {"n1", "n2", "n3"}
+    # A short reign can fall between two polls. Then only the lost writes show.
+    for violation in (each for each in verdict["violations"] if each["kind"] == "ES"):
+        leaders = [note["node"] for note in violation["evidence"]["notes"]]
+        (voter,) = {"n1", "n2", "n3"}.difference(leaders)
+        assert voter_and_rivals({**verdict, "violations": [violation]}) == (voter, *leaders)
 
 
 @pytest.mark.cluster
