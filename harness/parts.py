@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from .maelstrom.system import executable_of
     from .report.output_files import verdict_as_text
     from .servers.checks import check_attributes
-    from .servers.deployment import Roles, servers_may_mount
+    from .servers.deployment import AdapterServers, servers_may_mount
     from .servers.endpoints import hide_passwords, secrets_forgotten
     from .servers.faults.administration import throughout
     from .servers.faults.lookup import faults_of_servers, judge_roles, roles_that_tolerate
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 SEAMS = {
     # An adapter of servers, also of a compose project (`is_adapter`).
     "check_attributes": "servers.checks:check_attributes",
-    "Roles": "servers.deployment:Roles",
+    "AdapterServers": "servers.deployment:AdapterServers",
     "servers_may_mount": "servers.deployment:servers_may_mount",
     "throughout": "servers.faults.administration:throughout",
     "judge_roles": "servers.faults.lookup:judge_roles",

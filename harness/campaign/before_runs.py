@@ -131,6 +131,7 @@ def _compare_and_mark(campaign: Campaign, seeds: MarkedSeeds, deadline: float) -
     now = seeds.repeat(deadline) if stored else seeds.mark(deadline)
     if doubt := seeds.doubt(now, campaign.store):
         return doubt
+    stored = [controls for controls in stored if controls.splitbrain == now.splitbrain]
     if not stored or stored[-1].outcomes != now.outcomes:
         marked = read_remarks(campaign.store).get(seeds.finding, Remark()).controls
         others = [controls for controls in marked if controls.settings != seeds.settings]

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..errors import UsageError
 from .help import OptionsByTopic, option
 from .options import (
     POSITIVE,
@@ -87,64 +86,26 @@ def run(
 
     With --bug, the faults are those that expose the bug, unless --plan or --faults says otherwise.
     """  # noqa: D301  click takes \b for "keep these lines"
-    from dataclasses import replace
-
-    from ..backends.capabilities import is_simulated
-    from ..runner.prepare import RunOptions, prepare
+    from ..commands.run_series import conclude_run_series, run_series
+    from ..judging.conclusion.summary import ManyRuns
+    from ..report.text import terminal_width
+    from ..report.verdict import headline
     from ..spec.members import arguments_as_settings
-    from ..verdict import Cause
+    from ..spec.options import RunOptions
 
     refuse_extra_arguments(options["system"], arguments)
     options["settings"] += arguments_as_settings(arguments)
     asked = RunOptions(**options, hosts=find_hosts(hosts, listed))
+    say = (lambda text: click.echo(f"\n{text}", err=True)) if leave_running else None
     verdicts = []
-    for _ in range(runs):
-        prepared = prepare(asked)
-        if leave_running:
-            if is_simulated(prepared.spec.on) or prepared.spec.endpoints:
-                raise UsageError("--leave-running is for real nodes that splitbrain starts; leave it out.")
-            prepared = replace(prepared, leave_running=lambda text: click.echo(f"\n{text}", err=True))
-        verdicts.append(verdict := show_run(prepared, store, json_output=json_output, fail_fast=fail_fast)[0])
+    for verdict in run_series(asked, runs, store, console(), fail_fast=fail_fast, leave_running=say):
+        show_verdict(verdict.to_json(), json_output=json_output)
+        verdicts.append(verdict)
         write_junit_if_asked([each.to_json() for each in verdicts])
-        is_new_failure = runs > 1 and verdict.valid is False and not _is_known(verdict, prepared, store)
-        if is_new_failure or Cause.INTERRUPTED in verdict.causes:
-            break
-        asked = replace(asked, seed=prepared.spec.seed + 1)
     if runs == 1:
-        if verdicts[0].valid is False:
-            from ..judging.conclusion.stored import record_doubt
-
-            record_doubt(store, verdicts[0])
         return verdicts[0].exit_code
-    return _conclude(verdicts, store, json_output=json_output)
-
-
-def _is_known(verdict: Verdict, prepared: Prepared, store: Path) -> bool:
-    """Return whether a run has failed only for findings that are marked as known."""
-    from ..store.findings.known import Marks
-
-    marks = Marks.of_store(store)
-    violations = [violation.to_json() for violation in verdict.violations]
-    findings = marks.findings_in(
-        prepared.resolved.system.name, violations, prepared.spec.faults, prepared.configuration
-    )
-    return all(marks.is_known(finding.id, finding.former_ids) for finding in findings)
-
-
-def _conclude(verdicts: list[Verdict], store: Path, *, json_output: bool) -> int:
-    """Combine the verdicts of a command's runs, store the result if it is INVALID, and return its exit code.
-
-    The result is printed if there were several runs. With `--json` it is not, so that each line of the output
-    remains one run.
-    """
-    from ..judging.conclusion.stored import record_conclusion
-    from ..judging.conclusion.summary import ManyRuns, conclude_series
-    from ..report.text import terminal_width
-    from ..report.verdict import headline
-
-    summary = conclude_series(verdicts)
-    record_conclusion(store, summary.stated(ManyRuns))
-    if len(verdicts) > 1 and not json_output:
+    summary = conclude_run_series(verdicts, store)
+    if len(verdicts) > 1 and not json_output:  # with --json, each line of the output is one run
         emit("\n".join(["", *headline(summary.stated(ManyRuns), terminal_width())]))
     return summary.exit_code
 

@@ -1,6 +1,6 @@
 """Each command as a function, with typed options and a typed result.
 
-    run.py       one run: `splitbrain.run`
+    run.py       one run: `splitbrain.run`; `run_series.py` has several in a row
     check.py     a recorded history: `splitbrain.check`
     explore.py   a search; `explore_real.py` and `explore_sweep.py` have it on processes
     shrink.py    the smallest run with the same failure

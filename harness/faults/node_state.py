@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ..backends.events import NodeNoted
     from .targets import Cluster
 
-Incarnation: TypeAlias = Literal["up", "paused", "down", "returning", "resuming"]
+ProcessState: TypeAlias = Literal["up", "paused", "down", "returning", "resuming"]
 
 
 @dataclass
@@ -40,7 +40,7 @@ class _Node:
 
     group: tuple[str, str]
     """The node's role and group. Each such pair has at most one current leader."""
-    incarnation: Incarnation = "up"
+    state: ProcessState = "up"
     held_by: set[str] = field(default_factory=set)
     stops: int = 0
     """The number of fault triggers at which the node is currently suspended."""
@@ -50,8 +50,8 @@ class _Node:
     clocks: dict[str, SetClock] = field(default_factory=dict)
     disks: dict[str, SetDisk] = field(default_factory=dict)
 
-    def become(self, incarnation: Incarnation) -> None:
-        self.incarnation = incarnation
+    def become(self, state: ProcessState) -> None:
+        self.state = state
         self.changes += 1
 
 
@@ -69,21 +69,17 @@ class Nodes:
     @property
     def down(self) -> frozenset[str]:
         """The nodes whose process is dead, or not ready yet."""
-        return frozenset(
-            name for name, node in self._nodes.items() if node.incarnation in ("down", "returning")
-        )
+        return frozenset(name for name, node in self._nodes.items() if node.state in ("down", "returning"))
 
     @property
     def paused(self) -> frozenset[str]:
         """The nodes whose process is stopped."""
-        return frozenset(
-            name for name, node in self._nodes.items() if node.incarnation in ("paused", "resuming")
-        )
+        return frozenset(name for name, node in self._nodes.items() if node.state in ("paused", "resuming"))
 
     @property
     def silent(self) -> frozenset[str]:
         """The nodes that answer nothing: down, paused, or stopped at a trigger."""
-        return frozenset(name for name, node in self._nodes.items() if node.incarnation != "up" or node.stops)
+        return frozenset(name for name, node in self._nodes.items() if node.state != "up" or node.stops)
 
     def changes(self, node: str) -> int:
         """Return how often a node's state has changed so far.
@@ -100,7 +96,7 @@ class Nodes:
         claims: dict[tuple[str, str], tuple[Any, int, str]] = {}
         for name, node in self._nodes.items():
             number, fields = node.notes.get(leader.kind, (0, {}))
-            if number and node.incarnation == "up" and leader.matches(leader.kind, fields):
+            if number and node.state == "up" and leader.matches(leader.kind, fields):
                 claim = (fields.get(leader.rank_by, 0) if leader.rank_by else 0, number, name)
                 claims[node.group] = max(claims.get(node.group, claim), claim)
         return tuple(claims[group][2] for group in sorted(claims))
@@ -119,7 +115,7 @@ class Nodes:
         """Record that a fault keeps a node down or paused; return False if the node is down already."""
         node = self._nodes[action.node]
         node.held_by.add(fault)
-        if node.incarnation == "down":
+        if node.state == "down":
             return False
         # The actions on a node are performed in order: a kill overtakes no restart.
         if isinstance(action, Pause):
@@ -138,10 +134,10 @@ class Nodes:
         node.held_by.discard(fault)
         if node.held_by:
             return None
-        if node.incarnation in ("down", "returning"):
+        if node.state in ("down", "returning"):
             node.become("returning")
             return Restart(name)
-        if node.incarnation in ("paused", "resuming"):
+        if node.state in ("paused", "resuming"):
             node.become("resuming")
         return Resume(name)
 
@@ -167,13 +163,13 @@ class Nodes:
 
     def returned(self, name: str) -> None:
         """Record that a restart or resume has completed."""
-        if self._nodes[name].incarnation in ("returning", "resuming"):
+        if self._nodes[name].state in ("returning", "resuming"):
             self._nodes[name].become("up")
 
     def came_up(self, name: str) -> None:
         """Record a start that no fault ordered, such as the restart after a crash point."""
         node = self._nodes[name]
-        if node.incarnation == "down" and not node.held_by:
+        if node.state == "down" and not node.held_by:
             node.become("up")
 
     def failed(self, name: str) -> None:

@@ -74,7 +74,6 @@ class Watch:
     performer: Performer
     _: KW_ONLY
     patience: int | None
-    insists: bool = False
     decided: bool = False
     verdict: bool | None = None
     _until: int | None = None
@@ -114,12 +113,12 @@ class Watch:
     def _links_to_probe(self) -> Sequence[Link]:
         """Return the links over which to send test messages (probes) next.
 
-        With `insists`, the links on which every probe so far was lost come first. A probe can be lost just
+        After a fault, the links on which every probe so far was lost come first. A probe can be lost just
         because its link is reconnecting, and a fault counts as ended only once a probe has arrived over each
         link that was tried.
         """
         links = self.sight.links(self.evidence.links)
-        if self.insists:
+        if self.stage == "off":
             probes = [
                 ((each.action.source, each.action.destination), each.outcome.get("arrived"))
                 for each in self.observations

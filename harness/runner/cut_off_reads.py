@@ -283,7 +283,7 @@ def with_cut_off_reads(
     """
     is_known = workload.name in (*KEYED, *TRANSACTIONAL) and is_ours(type(workload))
     may_isolate = any(isinstance(fault, ISOLATING) for fault in resolved.faults.values())
-    if not (is_known and may_isolate and spec.mix and spec.mix.has_cut_off_reads):
+    if not (is_known and may_isolate and spec.mix.is_wide):
         return operations
     nodes = resolved.served(spec)
     options = workload.settle(spec.workload_options)

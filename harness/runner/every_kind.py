@@ -112,7 +112,7 @@ def with_every_kind(
     faults, which are judged only as a whole.
     """
     functions = resolved.workload.functions
-    if not (spec.mix and spec.mix.every_kind) or spec.plan.dense or len(functions) < 2:
+    if not spec.plan.faults or spec.brief or spec.plan.dense or len(functions) < 2:
         return operations
     # An adapter's client stays with its node, and each node is judged. Our own clients follow the leader.
     groups = min(spec.concurrency, len(resolved.served(spec))) if can(resolved.system, OWN_CLIENT) else 1

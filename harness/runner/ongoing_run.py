@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
     from .fact_recorder import FactRecorder
-    from .loop import Phases
+    from .loop import EventLoop
     from .starvation import Machine
 
 LONG_WAIT = 5 * SECOND
@@ -53,7 +53,7 @@ class OngoingRun:
 
     def __init__(
         self,
-        phases: Phases,
+        loop: EventLoop,
         recorder: FactRecorder,
         nodes: Mapping[str, NodeRecord],
         spec: RunSpec,
@@ -62,13 +62,13 @@ class OngoingRun:
         machine: Machine,
         violation: Callable[[], str | None] = lambda: None,
     ) -> None:
-        self.phases = phases
+        self.loop = loop
         self.recorder = recorder
         self.nodes = nodes
         self.spec = spec
         self.workload = workload
         self.machine = machine
-        self.now = phases.backend.now
+        self.now = loop.backend.now
         self.ending = Ending()
         self.crash: Violation | None = None
         """The first exit that was a violation."""
@@ -82,10 +82,10 @@ class OngoingRun:
         self.may_measure: Callable[[], bool] = lambda: True
         """Returns whether the machine's load may be sampled now. Sampling takes wall-clock time."""
         self._violation = violation
-        self._faults = FaultRecords(phases.nemesis.status)
+        self._faults = FaultRecords(loop.nemesis.status)
         self._next_watch = 0
         # The last timeout of a run ends a phase without any event, and virtual time would then pass for ever.
-        phases.longest_sleep = min(phases.longest_sleep, WATCH_INTERVAL)
+        loop.longest_sleep = min(loop.longest_sleep, WATCH_INTERVAL)
 
     @property
     def has_servers(self) -> bool:
@@ -149,7 +149,7 @@ class OngoingRun:
         return bool(self.stopped)
 
     def _is_refusing_without_a_fault(self, now: int) -> bool:
-        return self.phases.nemesis.status.settled and self.recorder.attempts.has_lapsed(now - SETTLE)
+        return self.loop.nemesis.status.settled and self.recorder.attempts.has_lapsed(now - SETTLE)
 
     def is_pointless(self, now: int, waiting_since: int) -> bool:
         """Return whether to give up a wait, because the run has a violation already."""
@@ -162,7 +162,7 @@ class OngoingRun:
 
         The run is stopped, unless its final reads could still show that data was lost.
         """
-        self.record(stuck=True, healed=healed, insisted=not self.phases.interpreter.done)
+        self.record(stuck=True, healed=healed, insisted=not self.loop.interpreter.done)
         if not waiting.may_get_worse(self.facts()):
             self.stopped = "they were left out, because the system did not serve"
 

@@ -30,10 +30,10 @@ class RealScenarioDriver(ScenarioDriver):
         run = self.run
         run.record(warm=0)
         self._director.direct(self._stage)
-        self.waits.until("main", lambda: run.phases.interpreter.is_idle)
+        self.waits.until("main", lambda: run.loop.interpreter.is_idle)
         self.waits.for_healing()
         run.machine.forget()
-        if run.phases.nemesis.status.settled:
+        if run.loop.nemesis.status.settled:
             run.record(healed=run.now())
         if self._director.recorded(run.spec).closing:  # the steps may have ruled it out
             self._let_replicas_catch_up()

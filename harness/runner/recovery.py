@@ -48,10 +48,10 @@ class Recovery:
         rules in `waiting.py` find nothing to wait for. After faults, the clients may then reconnect, and
         those rules are applied once more.
         """
-        phases = self._run.phases
+        loop = self._run.loop
         plan = self._run.spec.plan
         began = self._run.now()
-        if not phases.nemesis.status.settled:
+        if not loop.nemesis.status.settled:
             return
         self._run.record(healed=began)
         if plan.faults and not (plan.recovery or self._run.spec.patience):
@@ -68,14 +68,14 @@ class Recovery:
         def has_recovered(since: int) -> bool:
             def question(facts: Facts) -> Next:
                 return waiting.after_faults(
-                    facts, since, stay_up=stay_up, is_asking=not phases.interpreter.done
+                    facts, since, stay_up=stay_up, is_asking=not loop.interpreter.done
                 )
 
             step = self._waits.for_recovery("recovery", question)
             if step is Next.STOP:
                 self._run.give_up(since)
             elif step is Next.GO_ON:
-                self._run.record(healed=since, insisted=not (phases.interpreter.done or self._run.spec.brief))
+                self._run.record(healed=since, insisted=not (loop.interpreter.done or self._run.spec.brief))
             return step is Next.GO_ON
 
         if not self._run.facts().had_faults:
@@ -98,7 +98,7 @@ class Recovery:
         """Return whether the system should fail over after a server's crash, and go on with the others."""
         facts = self._run.facts()
         fails_over = bool(facts.system.leaders) and Kill.name in facts.system.tolerated()
-        is_healed = self._run.phases.nemesis.status.settled
+        is_healed = self._run.loop.nemesis.status.settled
         return self._run.has_servers and fails_over and is_healed and must_serve(facts)
 
     def _await_survivors(self) -> None:
@@ -113,20 +113,20 @@ class Recovery:
             return self._run.recorder.attempts.all.first_served(began) is not None
 
         end = began + recovery
-        self._run.phases.phase("recovery", lambda now: has_served() or now >= end, by=(end,))
+        self._run.loop.phase("recovery", lambda now: has_served() or now >= end, by=(end,))
         if has_served():
             self._run.final_reads_until = self._run.now() + self._run.facts().liveness_timeout
 
     def _reconnect(self) -> None:
         """Give each client a new connection, since a server may keep its old ones and accept no more."""
-        phases = self._run.phases
+        loop = self._run.loop
         facts = self._run.facts()
         is_worth_it = self._run.has_servers and facts.claims_to_serve and not facts.has_load_command
         if not (is_worth_it and self._run.workload.may_reconnect()):
             return
-        interpreter = phases.interpreter
+        interpreter = loop.interpreter
         interpreter.is_held = True
         self._waits.until("recovery", lambda: interpreter.is_idle)
         if interpreter.is_idle:
-            phases.act(interpreter.reconnect())
+            loop.act(interpreter.reconnect())
         interpreter.is_held = False

@@ -77,7 +77,7 @@ class ScenarioDriver(ScriptDriver):
     def close(self) -> Ending:
         """Send the final reads and writes that follow a test's steps, and return how the run went."""
         run = self.run
-        if run.ending.healed is not None and not (run.stopped or run.phases.cut_short):
+        if run.ending.healed is not None and not (run.stopped or run.loop.cut_short):
             self._send_all()
         self.wait_for_executions()
         run.record(cut=run.ending.cut or run.stopped)
@@ -89,9 +89,9 @@ class ScenarioDriver(ScriptDriver):
         done = list(completions(self._lines))
         keys = list(run.recorder.keys.values())
         # The test's clients may have been impatient on purpose, but now they need answers.
-        timeout = max(run.phases.interpreter.timeout, run.facts().recovery)
+        timeout = max(run.loop.interpreter.timeout, run.facts().recovery)
         functions = (*workload.functions, *workload.other_functions)
-        run.phases.interpreter.longer_timeouts = dict.fromkeys(functions, timeout)
+        run.loop.interpreter.longer_timeouts = dict.fromkeys(functions, timeout)
         self._longest_wait = WAIT_FACTOR * (run.facts().longest_liveness_timeout + MIN_REFUSALS * timeout)
 
         began = run.now()
@@ -186,7 +186,7 @@ class ScenarioDriver(ScriptDriver):
             return
         began = run.now()
         silence = SILENT_PATIENCES * self._longest_wait // WAIT_FACTOR
-        interpreter = run.phases.interpreter
+        interpreter = run.loop.interpreter
 
         def is_silent() -> bool:
             return run.now() >= max(began, run.recorder.last_news) + silence
@@ -201,7 +201,7 @@ class ScenarioDriver(ScriptDriver):
         self.waits.until("final", is_over)
         if is_silent():
             run.record(cut="the final operations brought no new result any more")
-        run.phases.drain()
+        run.loop.drain()
 
     def _is_adapter_broken(self) -> bool:
         last = next(reversed(self.run.recorder.attempts.all), None)

@@ -162,7 +162,7 @@ class RecordedSteps:
 
     def _wait(self, condition: Callable[[], object], limit: int) -> None:
         stage = self._stage
-        stage.run.phases.phase(
+        stage.run.loop.phase(
             "main", lambda now: stage.is_over or now >= limit or bool(condition()), by=[limit]
         )
         if stage.is_over:

@@ -83,9 +83,9 @@ class Stage:
         self.run = run
         self.cluster = cluster
         self.lines = lines
-        self.nemesis = run.phases.nemesis
+        self.nemesis = run.loop.nemesis
         self.served = resolved.served(run.spec)
-        self.clients = ScenarioClients(run.spec, self.served, run.phases.interpreter, known_nodes)
+        self.clients = ScenarioClients(run.spec, self.served, run.loop.interpreter, known_nodes)
         self.completions: dict[int, Mapping[str, Any]] = {}
         """The completion line of each ended operation by its number, as of the last call of `milestones`."""
         self._has_sessions = is_adapter(resolved.system)
@@ -101,7 +101,7 @@ class Stage:
     @property
     def is_over(self) -> bool:
         """Whether the run can't go on, as after a crash or an interrupt."""
-        return self.run.look(self.run.now()) or self.run.phases.cut_short
+        return self.run.look(self.run.now()) or self.run.loop.cut_short
 
     @property
     def is_arming(self) -> bool:
@@ -116,12 +116,12 @@ class Stage:
         Raises:
             UsageError: all clients that could send it are busy.
         """
-        phases = self.run.phases
+        loop = self.run.loop
         thread = self._take_session(step.nodes) if self._has_sessions else self.clients.take(step.nodes)
         first_line = len(self.lines)
         operation = ScriptedOperation(0, thread, step.f, step.key, step.value)
-        phases.interpreter.go_on(script([operation], self.run.spec.concurrency))
-        phases.act(phases.interpreter.advance(self.run.now()))
+        loop.interpreter.go_on(script([operation], self.run.spec.concurrency))
+        loop.act(loop.interpreter.advance(self.run.now()))
         return next(line for line in self.lines[first_line:] if line["type"] == "invoke")
 
     def _take_session(self, nodes: Sequence[str]) -> int:
@@ -145,7 +145,7 @@ class Stage:
         lives = sum(2 * len(self.run.nodes[each].lives) + (each in down) for each in reached)
         if self._lives.setdefault(thread, lives) != lives and self.run.workload.may_reconnect():
             self._lives[thread] = lives
-            self.run.phases.act([self.run.phases.interpreter.reconnect_thread(thread)])
+            self.run.loop.act([self.run.loop.interpreter.reconnect_thread(thread)])
         return thread
 
     def begin(self, entry: PlannedFault) -> PlannedFault:

@@ -21,17 +21,15 @@ class ScriptDriver(Driver):
     def drive(self) -> Ending:
         """Inject the faults, and go on until the listed operations and the plan's recovery are over."""
         run = self.run
-        phases = run.phases
+        loop = run.loop
         self.inject_faults(self.warm_up())
         self.waits.for_healing()
         healed = run.now()
-        if phases.nemesis.status.settled:
+        if loop.nemesis.status.settled:
             run.record(healed=healed)
         end = healed + round(run.spec.plan.recovery * SECOND)
-        phases.phase(
-            "recovery", lambda now: run.look(now) or (now >= end and phases.interpreter.done), by=(end,)
-        )
-        phases.drain()
+        loop.phase("recovery", lambda now: run.look(now) or (now >= end and loop.interpreter.done), by=(end,))
+        loop.drain()
         self.wait_for_executions()
         run.record(cut=run.stopped)
         return run.ending_so_far()

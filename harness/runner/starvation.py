@@ -31,7 +31,7 @@ from ..judging.rules.thresholds import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from .loop import Phases
+    from .loop import EventLoop
 
 INTERVAL = SECOND
 """The time between two samples."""
@@ -71,26 +71,26 @@ class RealMachine(Machine):
     `phases` supplies the longest time for which the controller's event loop did not run.
     """
 
-    def __init__(self, phases: Phases) -> None:
-        self._phases = phases
+    def __init__(self, loop: EventLoop) -> None:
+        self._loop = loop
         self._holdups = Holdups()
         self.forget()
 
     def forget(self) -> None:
         self._starvation = Starvation()
-        self._starvation.include_hosts(self._phases.backend)
-        self._holdups.add_stall(self._phases.longest_stall)
-        self._phases.longest_stall = 0
+        self._starvation.include_hosts(self._loop.backend)
+        self._holdups.add_stall(self._loop.longest_stall)
+        self._loop.longest_stall = 0
 
     def measure(self, now: int) -> None:
         # Samples go by real time, so leave out the idle time that the run has skipped.
-        self._starvation.measure(now - self._phases.interpreter.skipped)
+        self._starvation.measure(now - self._loop.interpreter.skipped)
 
     def starvation(self) -> str:
-        return self._starvation.reason(self._phases.longest_stall)
+        return self._starvation.reason(self._loop.longest_stall)
 
     def load(self) -> str:
-        self._holdups.add_stall(self._phases.longest_stall)
+        self._holdups.add_stall(self._loop.longest_stall)
         return self._holdups.reason()
 
 

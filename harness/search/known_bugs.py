@@ -240,7 +240,7 @@ def _symptoms_and_needs(finding: str, failures: Mapping[str, Failure], store: Pa
     """Return a `Scope` that says what a finding's violations look like, and which faults the bug needs.
 
     `failures` maps the path of each of the finding's runs to its violation. If some of the runs can be
-    replayed exactly, the needed faults are found by experiment. Otherwise they are guessed from the faults of
+    simulated again, the needed faults are found by experiment. Otherwise they are guessed from the faults of
     the runs.
     """
     symptoms = tuple(sorted({failure.symptom for failure in failures.values()} - {""}))
@@ -265,11 +265,14 @@ def _symptoms_and_needs(finding: str, failures: Mapping[str, Failure], store: Pa
 
 
 def _repeating(replays: Iterable[Path]) -> Iterator[RunSpec]:
-    """Yield the cases of those replay files that exist, and that today's code repeats step by step."""
+    """Yield the cases of those replay files that exist, and that still fail in the same way."""
     for path in replays:
         with suppress(UsageError, UndecidedError, HarnessError):  # its code may be gone, or not be allowed
-            if path.is_file() and (repeated := repeat(read_replay(path))).same:
-                yield repeated.case
+            if path.is_file():
+                replayed = read_replay(path)
+                repeated = repeat(replayed)
+                if repeated.same or repeated.assessment.kinds == replayed.expect.kinds:
+                    yield repeated.case
 
 
 class _Experiments:

@@ -13,7 +13,8 @@ exactly as they were. It is also suspected if a sign test leaves the first less 
 Nothing proves it, so the result is a doubt and not a new finding.
 
 The first rule notices a single case, but only as long as the timing has not moved. So a campaign that finds
-nothing suspect adds its outcomes to the mark, and the next one compares with those too.
+nothing suspect adds its outcomes to the mark, and the next one compares with those too. Outcomes of another
+release of splitbrain are compared only by the sign test, and are then replaced.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from time import monotonic, process_time
 from typing import TYPE_CHECKING, Any, NamedTuple
 from zlib import crc32
 
+from .. import __version__
 from ..backends.capabilities import ONE_WORKLOAD, can
 from ..backends.sim.watchdog import StuckError
 from ..plugins import registry
@@ -92,12 +94,16 @@ class MarkedSeeds(NamedTuple):
             outcomes += outcome
             if len(outcomes) >= LEAST_SEEDS and process_time() - began > CPU_SECONDS:
                 break
-        return Controls(settings=self.settings, at=dt.datetime.now(dt.UTC), outcomes=outcomes)
+        return Controls(
+            settings=self.settings, at=dt.datetime.now(dt.UTC), outcomes=outcomes, splitbrain=__version__
+        )
 
     def repeat(self, deadline: float = inf) -> Controls:
         """Do as `mark` does, with as many cases as are `stored`."""
         outcomes = "".join(self._outcomes(len(self.stored[0].outcomes), deadline))
-        return Controls(settings=self.settings, at=dt.datetime.now(dt.UTC), outcomes=outcomes)
+        return Controls(
+            settings=self.settings, at=dt.datetime.now(dt.UTC), outcomes=outcomes, splitbrain=__version__
+        )
 
     def doubt(self, now: Controls, store: Path) -> str:
         """Return why a second bug is suspected, or "" if none is.
@@ -105,7 +111,8 @@ class MarkedSeeds(NamedTuple):
         One case that fails only `now` is kept in the store, and the sentence names it.
         """
         for before in reversed(self.stored):
-            if seeds := newly_failing(before.outcomes, now.outcomes):
+            is_exact = before.splitbrain == now.splitbrain
+            if seeds := newly_failing(before.outcomes, now.outcomes, is_exact=is_exact):
                 _, run = keep_case(draw(self.space, seeds[0]), store, dt.datetime.now(dt.UTC))
                 with_settings = f" with {in_words(self.settings)}" if self.settings else ""
                 return (
@@ -136,8 +143,11 @@ class MarkedSeeds(NamedTuple):
         return ascii_letters[crc32(repr(outcome.lines).encode()) % len(ascii_letters)]
 
 
-def newly_failing(before: str, now: str) -> list[int]:
-    """Return the seeds that fail only `now`, if other timing doesn't explain them, and otherwise none."""
+def newly_failing(before: str, now: str, *, is_exact: bool = True) -> list[int]:
+    """Return the seeds that fail only `now`, if other timing doesn't explain them, and otherwise none.
+
+    `is_exact` says that unchanged code would have given each seed the same outcome.
+    """
     changed = [
         (seed, old, new)
         for seed, (old, new) in enumerate(zip(before, now, strict=False))
@@ -147,6 +157,6 @@ def newly_failing(before: str, now: str) -> list[int]:
     better = sum(old == FAILS for _, old, _ in changed)
     flips = len(worse) + better
     passing = sum(not {old, new} & {FAILS, OTHER} for old, new in zip(before, now, strict=False))
-    has_only_harmed = not better and len(changed) - flips <= MOST_SHARE_TOUCHED * passing
+    has_only_harmed = is_exact and not better and len(changed) - flips <= MOST_SHARE_TOUCHED * passing
     chance = sum(comb(flips, count) for count in range(len(worse), flips + 1)) / 2**flips
     return worse if has_only_harmed or chance <= CHANCE_OF_FALSE_ALARM else []

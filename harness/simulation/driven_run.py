@@ -137,13 +137,13 @@ class DrivenRun:
             with refusals_as_usage_errors(), watching_steps():
                 world.open()
             self._session = Session(with_known_nodes, resolved, world, lambda _line: None)
-            self._phases = self._session.connect(lambda *_, **__: None, lambda: False, None)
+            self._loop = self._session.connect(lambda *_, **__: None, lambda: False, None)
         except BaseException:
             world.close()
             raise
-        self.nemesis = self._phases.nemesis
+        self.nemesis = self._loop.nemesis
         served = resolved.served(case)
-        self._clients = ScenarioClients(case, served, self._phases.interpreter, self._known_nodes)
+        self._clients = ScenarioClients(case, served, self._loop.interpreter, self._known_nodes)
 
     def now(self) -> int:
         return self._snapshot.now if self._snapshot else self.world.now()
@@ -198,7 +198,7 @@ class DrivenRun:
     @property
     def has_crashed(self) -> bool:
         """Whether a node has raised an exception."""
-        return bool(self._phases.exits)
+        return bool(self._loop.exits)
 
     def run_until(self, condition: Callable[[], object], limit: int) -> bool:
         """Go on until a condition holds, a node crashes, or the time is `limit`; return whether it holds.
@@ -218,7 +218,7 @@ class DrivenRun:
                 return False
             holds = bool(condition())
             # The loop fires the clients' timers after it has asked, so their effects show a moment later.
-            timer = self._phases.interpreter.next_wake(now)
+            timer = self._loop.interpreter.next_wake(now)
             after_timer = limit if timer is None else timer + 1
             wake_at[0] = min(limit, scheduled or limit, after_timer)
             return holds or now >= limit or self.has_crashed
@@ -240,7 +240,7 @@ class DrivenRun:
         operation = ScriptedOperation(self.world.now() + TICK, self._clients.take(nodes), f, key, value)
         self._operations.append(operation)
         first_line = len(self.lines)
-        self._phases.interpreter.go_on(script([operation], self._case.concurrency))
+        self._loop.interpreter.go_on(script([operation], self._case.concurrency))
         self._tick()
         return next(line for line in self.lines[first_line:] if line["type"] == "invoke")
 
@@ -291,7 +291,7 @@ class DrivenRun:
 
         No final operations are sent here. `close` does that.
         """
-        interpreter = self._phases.interpreter
+        interpreter = self._loop.interpreter
         self.run_until(lambda: interpreter.is_idle, self.world.now() + interpreter.timeout + TICK)
         self._tick()
         self.messages.rules.clear()  # the test is over, so no further message is held or dropped
@@ -349,7 +349,7 @@ class DrivenRun:
     def _advance(self, is_over: Callable[[int], bool], by: Sequence[int]) -> None:
         """Run the event loop until `is_over(now)`. The loop wakes at the times `by`, even if idle."""
         with refusals_as_usage_errors(), watching_steps():
-            self._phases.phase("main", is_over, by=by)
+            self._loop.phase("main", is_over, by=by)
 
     def free_threads(self, node: str | None) -> list[int]:
         """Return the idle client threads that ask only `node`, or for None those that may ask any node."""

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from splitbrain.histories import build_history
-from splitbrain.systems.external import External
-from splitbrain.systems.program import Program
 
+from .. import __version__
 from ..errors import UsageError
 from ..faults.base import not_promised
 from ..faults.plan import validate_plan
@@ -151,7 +150,7 @@ def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition
     remarks = list(outcome.remarks)
     same = digest == replayed.expect.trace
     if not same:
-        remarks.append(_differing(replayed, case, resolved, digest))
+        remarks.append(_differing(replayed, case, digest))
         gone = [*sorted(set(replayed.effects) - set(occurred))]
         new = [*sorted(set(occurred) - set(replayed.effects))]
         if gone:
@@ -164,18 +163,24 @@ def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition
     return Repetition(case, outcome, assess(resolved, outcome), same, remarks)
 
 
-def _differing(replayed: Replay, case: RunSpec, resolved: Resolved, digest: str) -> str:
-    runs_programs = any(issubclass(node, External | Program) for node in resolved.classes.values())
+def other_release(release: str) -> str:
+    """Return a clause on why a run that this `release` made is not repeated exactly, or "" if it is ours."""
+    if release == __version__:
+        return ""
+    return f"splitbrain {release} made it, and only that release repeats it exactly"
+
+
+def _differing(replayed: Replay, case: RunSpec, digest: str) -> str:
     if case.bugs != replayed.case.bugs:
         why = "it was recorded with other seeded bugs"
+    elif release := other_release(replayed.splitbrain):
+        why = release
     elif SETTING in case.settings and not is_pinned(seed := hash_seed_of(case.settings)):
         why = f"it was recorded with PYTHONHASHSEED={seed}, which this process does not have"
     elif python := other_python(replayed.python or PYTHON):
         why = python
-    elif runs_programs and not replayed.python:
-        why = f"the code, a library or Python is not the one with which splitbrain {replayed.splitbrain} ran"
     else:
-        why = f"the code was changed since splitbrain {replayed.splitbrain} recorded it"
+        why = "the code was changed since it was recorded"
     return (
         f"This run went differently from the recorded one (its hash is {digest[:12]}, not "
         f"{replayed.expect.trace[:12]}): {why}."

@@ -84,8 +84,7 @@ class Resolved:
     def workload_for(self, spec: RunSpec) -> Workload:
         """Return a new instance of the workload, which draws the operations of this run."""
         workload: Workload = registry.made(self.workload)
-        if spec.mix:
-            workload.run_mix = spec.mix
+        workload.run_mix = spec.mix
         workload.supported = [
             f for f in workload.optional_functions if hasattr(self.system, f.replace("-", "_"))
         ]
@@ -139,7 +138,7 @@ def resolve(spec: RunSpec) -> Resolved:
                 f"The workload {workload.name} has no consistency levels; leave out --consistency."
             )
     resolved = with_staleness(resolved, None if spec.max_staleness is UNSET else spec.max_staleness)
-    if resolved.model is not None and is_users(resolved.model) and not spec.leaves_values:
+    if resolved.model is not None and is_users(resolved.model) and spec.converts_values:
         resolved = replace(resolved, may_convert_values=True)
     return at_time_scale(resolved, spec)
 

@@ -1,7 +1,7 @@
 """`Cluster`: a simulated or real cluster that a test drives step by step.
 
 This module has only the constructor, which reads the options. The methods are in the package `driving/`, in
-a chain of base classes: `Lifecycle`, `Inspection`, `Waiting`, `Messages`, `Faults` and `Clients`.
+a chain of base classes: `Lifecycle`, `Inspection`, `Waiting`, `Messages`, `Faults` and `ClientMethods`.
 
 The constructor turns the options into a case, the description of a run, without operations or faults yet.
 Each step of the test is added to that case, so that the run can be repeated without the test.
@@ -11,12 +11,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.external import WHOLE_PROGRAM
 
-from ..backends.capabilities import SIM, STEPS, can, is_adapter, is_simulated
+from ..backends.capabilities import SIM, STEPS, any_can, can, is_adapter, is_simulated
 from ..errors import UsageError, check_limit
 from ..execute import check_not_loading
 from ..limits import REAL_CLIENTS
@@ -27,7 +27,7 @@ from ..runner.script import LAST_TRY
 from ..simulation.driven_run import empty_case
 from ..spec.keywords import run_options
 from ..spec.resolve import resolve
-from .driving.clients import Clients
+from .driving.clients import ClientMethods
 from .operations import Names, listed
 from .real.set_up import NamedFaults, set_up_for
 from .session_defaults import first_seed
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 CLIENTS_PER_NODE = 8
 
 
-class Cluster(Clients):
+class Cluster(ClientMethods):
     """A cluster that a test drives step by step. Use it in a `with` statement.
 
     It is simulated unless `on` says otherwise. Simulated time passes only while the test runs the cluster or
@@ -139,8 +139,9 @@ class Cluster(Clients):
             # that a bug prefers, and so change the scenario.
             spec = prepare(run_options(subject.name, asked)).spec
             spec = replace(spec, bugs=tuple(bug.name for bug in named_bugs(subject.system, listed(bugs))))
-            if not spec.settings.get("preemption"):  # the test may then share globals with its service
-                spec = replace(spec, copies_services=UNSET)
+            has_services = any_can([role.node for role in subject.system.roles.values()], WHOLE_PROGRAM)
+            if has_services and not spec.settings.get("preemption"):
+                spec = replace(spec, shares_globals=True)
             resolved = resolve(spec)
             set_up = set_up_for(resolved.system, spec.on, faults) if is_real else None
         if is_adapter(resolved.system) and operation_timeout is None:

@@ -6,17 +6,18 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ..backends.capabilities import is_simulated
+from ..backends.capabilities import SIM, is_simulated
 from ..commands.replay import replay as replay_any
 from ..commands.replayed import ReplayedFile, ReplayOptions
 from ..errors import UsageError
 from ..plugins import registry
+from ..plugins.allowed_code import trust_own_run
 from ..report.source_lines import story_of_run
 from ..search.diagnosis.cause.locate import trace_lines
 from ..search.replay.paths import what_to_replay
+from ..search.replay.stored_failure import is_simulated_failure, read_failure
 from ..simulation.programs import has_python_programs
-from ..simulation.replay_file import read_with_code
-from ..spec.record import read_record
+from ..spec.record import read_record, stored_record
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory
 from ..store.recognise import is_sql_witness
@@ -39,8 +40,8 @@ if TYPE_CHECKING:
 class Replayed:
     """A replay that passed. `same` is whether its trace equals the recorded one.
 
-    The trace differs after the code was fixed, and `remarks` explain how. For the folder of a run,
-    `same` is None.
+    The trace differs after the code was fixed, and `remarks` explain how. For a real run, or one that had
+    passed, `same` is None.
     """
 
     same: bool | None
@@ -63,12 +64,12 @@ def replay(
     reason. No repetition begins after `seconds`. With `on="netns"`, a run on SSH hosts is repeated on this
     machine. A run of a system that was already running needs that system's URLs in `allow`.
 
-    A replay file says which system to run, and with which seeded bugs. To run another system, pass it as
-    `tested`. To switch other seeded bugs on, or none, pass `bugs`: `replay("forget-vote.json", bugs=())`
+    A simulated failure says which system to run, and with which seeded bugs. To run another system, pass it
+    as `tested`. To switch other seeded bugs on, or none, pass `bugs`: `replay("forget-vote.json", bugs=())`
     checks that the system passes without the bug.
 
     After a change to your code, its recorded run may pass by luck. So similar runs are then tried too, for at
-    most `seconds`, which is 25 by default.
+    most `seconds` of processor time. The default is 25, and up to 150 while the search is getting somewhere.
 
     Raises:
         ViolationFound: a property is violated; the text describes the run.
@@ -81,13 +82,18 @@ def replay(
     seeded = None if bugs is None else names_in(bugs)
     seconds = None if seconds is None else as_seconds(seconds, "`seconds`")
     urls = [allow] if isinstance(allow, str) else list(allow)
-    if path.is_dir():
+    if not is_simulated_failure(path) or (path.is_dir() and not is_simulated(on or SIM)):
         if (tested, client, bugs) != (None, None, None):
-            raise UsageError(f"`tested`, `client` and `bugs` are for replay files, and {path} is a run.")
+            raise UsageError(
+                f"`tested`, `client` and `bugs` are for simulated failures, and {path} is another run."
+            )
         return _replay_folder(path, on, seconds, urls)
-    if on is not None or urls:
+    if (on is not None or urls) and not path.is_dir():
         raise UsageError(f"`on` and `allow` are for the folder of a run, and {path} is a replay file.")
-    replayed, code = read_with_code(path)
+    if path.is_dir():
+        stored = stored_record(RunDirectory(path))
+        trust_own_run(stored.identity, stored.originals)
+    replayed, code = read_failure(path)
     which = [code.sentence] if code.sentence and tested is None else []
     subject = subject_of(
         replayed.case.system if tested is None else tested, None if tested is None else client
@@ -103,7 +109,7 @@ def replay(
         is_recorded=False,
     )
     with registry.lending({} if tested is None else subject.lent):
-        repeated = replay_any(path, options, Path())  # a file's replay stores nothing
+        repeated = replay_any(path, options, Path())  # such a replay stores nothing
         assert isinstance(repeated, ReplayedFile)
         regression = repeated.regression
         story = (

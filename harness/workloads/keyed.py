@@ -213,4 +213,4 @@ def keyed_mix(vocabulary: Vocabulary, sizes: Mapping[str, Any], mix: Mix, random
     if not mix.is_wide:
         return usual
     varied = with_unusual_keyed(usual, vocabulary, mix.takes, random)
-    return with_lone_writes(varied, vocabulary, random) if mix.has_lone_writes else varied
+    return with_lone_writes(varied, vocabulary, random)

@@ -214,3 +214,9 @@ def test_a_seed_that_fails_only_now_is_suspect_unless_timing_explains_it(before,
 )
 def test_a_known_finding_is_suspect_once_it_is_much_more_frequent(before, now, is_suspect):
     assert has_grown(*before, *now) is is_suspect
+
+
+def test_the_outcomes_of_another_release_count_only_by_their_rate():
+    assert newly_failing("abcdefghij", "a!cdefghij") == [1]
+    assert newly_failing("abcdefghij", "a!cdefghij", is_exact=False) == []
+    assert newly_failing("a" * 20, "!" * 12 + "b" * 8, is_exact=False) == list(range(12))

@@ -71,7 +71,7 @@ def test_a_link_that_lost_a_probe_after_its_fault_is_probed_again_before_the_oth
 
     sight = Sight(list, lambda _link: 0, lambda: False)
     evidence = Evidence(links_alive, tuple(links))
-    watch = Watch("off", evidence, [lost], sight, HealedLinks(), patience=None, insists=True)
+    watch = Watch("off", evidence, [lost], sight, HealedLinks(), patience=None)
     watch.advance(0)
     watch.advance(INTERVAL)
     assert watch.verdict is True

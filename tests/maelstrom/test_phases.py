@@ -4,7 +4,6 @@ import dataclasses
 from pathlib import Path
 
 import pytest
-from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.backends.sim.environment import Environment, Network
@@ -49,12 +48,6 @@ def test_the_final_polls_find_a_message_that_kafka_has_lost_also_when_the_operat
     case = case_of(program(LOSES_THE_LAST), "kafka")
     assert kinds(case) == ("unseen",)
     assert kinds(spelled_out(case, simulate(case, resolve(case)))) == ("unseen",)
-
-
-@pytest.mark.slow
-def test_a_run_that_names_no_mix_gets_no_operation_that_it_did_not_have(program):
-    case = case_of(program(LOSES_THE_LAST), "kafka", mix=UNSET)
-    assert "rewind" not in {line["f"] for line in simulate(case, resolve(case)).lines}
 
 
 @pytest.mark.costly

@@ -3,7 +3,6 @@
 from pathlib import Path
 
 import pytest
-from msgspec import UNSET
 from msgspec.structs import replace
 
 import splitbrain
@@ -20,6 +19,6 @@ SYSTEM = f"{Path(__file__).with_name('paired_cas.py')}:Cells"
 def test_only_a_case_of_an_earlier_release_gives_its_model_a_pair(tmp_path):
     new = splitbrain.run(SYSTEM, on="sim", time_limit=2, rate=50, seed=1, store=tmp_path)
     assert new.valid is False
-    old = replace(stored_record(RunDirectory(Path(new.run))).spec, leaves_values=UNSET)
+    old = replace(stored_record(RunDirectory(Path(new.run))).spec, converts_values=True)
     resolved = resolve(old)
     assert assess(resolved, simulate(old, resolved)).valid is True

@@ -11,7 +11,7 @@ from splitbrain.runner.every_kind import EveryKind
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.simulate import simulate
 from splitbrain.systems.contract import SECOND
-from splitbrain.workloads.mix import NEWEST, Leaning, Mix
+from splitbrain.workloads.mix import VARIED, Leaning, Mix
 
 
 @pytest.fixture
@@ -66,7 +66,7 @@ def test_a_kind_that_fails_is_tried_again_only_while_others_succeed():
 @pytest.mark.parametrize("name", ["register", "kv", "objects", "sessions", "bank", "queue"])
 def test_a_workload_sends_what_is_wanted_whatever_its_mix(name):
     workload = registry.find("workloads", name).value()
-    workload.run_mix = Mix(NEWEST)
+    workload.run_mix = Mix(VARIED)
     for seed in range(10):
         operations = workload.generator(workload.settle({}), Random(seed))
         invocations = sent(EveryKind(operations, workload.functions, 1, lambda: 0), seconds=5)

@@ -10,7 +10,7 @@ from splitbrain.faults.targets import Cluster
 from splitbrain.generators import delay
 from splitbrain.plugins.registry import find
 from splitbrain.runner.interpreter import Interpreter
-from splitbrain.runner.loop import MAX_SLEEP_NS, Phases
+from splitbrain.runner.loop import MAX_SLEEP_NS, EventLoop
 from splitbrain.runner.suspension import Suspension
 from splitbrain.systems.raft import RaftSystem
 
@@ -78,11 +78,11 @@ def run(backend, operations=None, faults=(), suspension=None):
         journal=journal.append,
         record=interpreter.record_nemesis,
     )
-    phases = Phases(backend, interpreter, nemesis, lambda: False, lambda *_: None, fail_fast=False)
-    phases.suspension = suspension
-    phases.phase("main", lambda now: now >= 10 * SECOND, by=(10 * SECOND,))
-    phases.phase("recovery", lambda now: now >= 12 * SECOND, by=(12 * SECOND,))
-    return phases.course(), journal
+    loop = EventLoop(backend, interpreter, nemesis, lambda: False, lambda *_: None, fail_fast=False)
+    loop.suspension = suspension
+    loop.phase("main", lambda now: now >= 10 * SECOND, by=(10 * SECOND,))
+    loop.phase("recovery", lambda now: now >= 12 * SECOND, by=(12 * SECOND,))
+    return loop.course(), journal
 
 
 def test_a_backend_in_real_time_is_never_waited_for_longer_than_an_interrupt_may_take():

@@ -3,7 +3,6 @@
 import json
 
 import pytest
-from msgspec import UNSET
 from msgspec.structs import replace
 
 import splitbrain
@@ -19,7 +18,7 @@ from splitbrain.spec.workload_options import declared_by, options_to_repeat
 from splitbrain.systems import Node, Role, System
 from splitbrain.systems.kv import KvSystem
 from splitbrain.workloads.kv import KvWorkload
-from splitbrain.workloads.mix import NEWEST, Mix
+from splitbrain.workloads.mix import VARIED, Mix
 from splitbrain.workloads.values import KINDS
 
 
@@ -28,9 +27,9 @@ def spec_of(*options, workload="kv"):
 
 
 def test_a_new_run_names_its_mix_and_the_values_that_its_system_takes():
-    assert spec_of().mix == Mix(NEWEST, tuple(KINDS), every_kind=True)
-    assert spec_of("takes=unicode,int64").mix == Mix(NEWEST, ("int64", "unicode"), every_kind=True)
-    assert spec_of("takes=none").mix == Mix(NEWEST, every_kind=True)
+    assert spec_of().mix == Mix(VARIED, tuple(KINDS))
+    assert spec_of("takes=unicode,int64").mix == Mix(VARIED, ("int64", "unicode"))
+    assert spec_of("takes=none").mix == Mix(VARIED)
     assert (spec_of("mix=1", "keys=2").mix, spec_of("mix=1", "keys=2").workload_options) == (
         Mix(1),
         {"keys": 2},
@@ -64,8 +63,8 @@ def test_a_declaration_passes_to_a_subclass_unless_it_is_that_of_a_built_in_syst
 
 def test_a_subclass_of_a_workload_has_the_first_mix_until_it_is_given_another():
     with registry.lending({("workloads", "mine"): type("Mine", (KvWorkload,), {"__module__": __name__})}):
-        assert spec_of(workload="mine").mix == Mix(1, every_kind=True)
-        assert spec_of("mix=2", workload="mine").mix.version == 2
+        assert spec_of(workload="mine").mix == Mix(1)
+        assert spec_of("mix=4", workload="mine").mix.version == VARIED
 
 
 @pytest.mark.slow
@@ -77,7 +76,7 @@ def test_a_subclass_of_a_workload_has_the_first_mix_until_it_is_given_another():
         ("keys=many", "must be a value like 5, not 'many'."),
         ("revisit=NaN", "must be a value like 0.02, not 'NaN'."),
         ("keys=0", "must be at least 1"),
-        ("mix=9", "must be a number from 1 to"),
+        ("mix=9", "must be 1 for the usual operations, or 4"),
         ("takes=int46", "names 'int46', which is no kind of value"),
     ],
 )
@@ -139,4 +138,4 @@ def test_a_workload_shows_its_options_and_what_it_cannot_find(capsys):
 def test_the_command_that_repeats_a_run_names_only_the_options_that_are_not_usual():
     assert options_to_repeat(spec_of()) == {}
     assert options_to_repeat(spec_of("keys=2", "takes=none")) == {"keys": 2, "takes": "none"}
-    assert options_to_repeat(replace(spec_of(), mix=UNSET)) == {"mix": 1}
+    assert options_to_repeat(replace(spec_of(), mix=Mix())) == {"mix": 1}

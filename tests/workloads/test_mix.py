@@ -11,7 +11,7 @@ import pytest
 from splitbrain.generators import Invocation
 from splitbrain.generators.dry_run import crashing, imperfect, simulate
 from splitbrain.plugins import registry
-from splitbrain.workloads.mix import NEWEST, Mix
+from splitbrain.workloads.mix import VARIED, Mix
 from splitbrain.workloads.values import KINDS, unusual_value
 
 FIRST_MIX = {
@@ -77,7 +77,7 @@ def test_the_first_mix_draws_what_it_drew_when_it_was_released(name):
 
 @pytest.mark.parametrize("name", [*FIRST_MIX, "fifo-queue"])
 def test_a_system_that_declares_nothing_gets_only_small_integers_and_plain_short_texts(name):
-    for each in invoked(name, Mix(NEWEST), operations=1000):
+    for each in invoked(name, Mix(VARIED), operations=1000):
         for value in scalars([each.key, each.value]):
             if isinstance(value, str):
                 assert re.fullmatch(r"[\w/: -]{1,30}", value, re.ASCII), each
@@ -86,7 +86,7 @@ def test_a_system_that_declares_nothing_gets_only_small_integers_and_plain_short
 
 
 def test_a_register_that_declares_nothing_gets_no_cas_on_a_key_that_is_missing_or_has_repeated_values():
-    operations = invoked("register", Mix(NEWEST))
+    operations = invoked("register", Mix(VARIED))
     written = {}
     for each in operations:
         if each.f == "cas":
@@ -106,7 +106,7 @@ def test_an_element_comes_again_only_if_the_system_takes_that(name):
     def most(mix):
         return max(Counter(each.value for each in invoked(name, mix) if each.value is not None).values())
 
-    assert most(Mix(NEWEST)) == 1 < most(Mix(NEWEST, ("repeated",)))
+    assert most(Mix(VARIED)) == 1 < most(Mix(VARIED, ("repeated",)))
 
 
 def test_unusual_values_are_as_distinct_as_the_usual_ones_and_fit_64_bits():
@@ -118,7 +118,7 @@ def test_unusual_values_are_as_distinct_as_the_usual_ones_and_fit_64_bits():
 
 @pytest.mark.parametrize("name", ["list-append", "rw-register", "txn-list-append", "txn-rw-register"])
 def test_transactions_are_drawn_as_in_elle_with_a_long_tail(name):
-    transactions = [each.value for each in invoked(name, Mix(NEWEST))]
+    transactions = [each.value for each in invoked(name, Mix(VARIED))]
     steps = [
         (f != "r", g != "r")
         for transaction in transactions
@@ -135,12 +135,12 @@ def test_transactions_are_drawn_as_in_elle_with_a_long_tail(name):
 @pytest.mark.costly
 def test_a_length_that_was_asked_for_is_a_limit():
     for name in ("list-append", "rw-register"):
-        assert max(len(each.value) for each in invoked(name, Mix(NEWEST), longest=3)) == 3
+        assert max(len(each.value) for each in invoked(name, Mix(VARIED), longest=3)) == 3
 
 
 @pytest.mark.costly
 def test_the_share_of_reads_varies_by_seed_and_each_kind_still_comes_early():
-    runs = [[each.f for each in invoked("kv", Mix(NEWEST), seed=seed, operations=1000)] for seed in range(12)]
+    runs = [[each.f for each in invoked("kv", Mix(VARIED), seed=seed, operations=1000)] for seed in range(12)]
     reads = [run.count("get") / len(run) for run in runs]
     assert min(reads) < 0.3
     assert max(reads) > 0.65
@@ -150,7 +150,7 @@ def test_the_share_of_reads_varies_by_seed_and_each_kind_still_comes_early():
 @pytest.mark.costly
 def test_no_two_transactions_name_the_returning_row_of_a_group_while_one_may_still_commit():
     workload = registry.find("workloads", "predicates").value()
-    workload.run_mix = Mix(NEWEST)
+    workload.run_mix = Mix(VARIED)
     events = simulate(
         workload.generator(workload.settle({}), Random(1)), imperfect, concurrency=8, limit=3000
     )
@@ -175,4 +175,4 @@ def test_a_sparse_run_of_maelstrom_begins_with_a_write_and_a_stored_one_as_it_di
         firsts = [invoked(name, mix, seed=seed, operations=1)[0] for seed in range(30)]
         return any(first.value[0][0] == "r" if first.f == "txn" else first.f == "read" for first in firsts)
 
-    assert (reads_first(Mix(NEWEST, sparse=True)), reads_first(Mix(NEWEST))) == (False, True)
+    assert (reads_first(Mix(VARIED, sparse=True)), reads_first(Mix(VARIED))) == (False, True)

@@ -36,7 +36,7 @@ class SkippingWaits(Waits):
 
     def __init__(self, run: OngoingRun, cluster: ProcessCluster) -> None:
         super().__init__(run)
-        self._idle = IdleTime(run.phases, cluster)
+        self._idle = IdleTime(run.loop, cluster)
         run.may_measure = lambda: not self._idle.is_skipping
 
     def for_judge(self, phase: str, question: Callable[[Facts], Next]) -> Next:

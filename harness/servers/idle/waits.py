@@ -13,7 +13,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.events import Skip
 from ...faults.occurrence import Phase
-from ...runner.loop import NEVER, Phases
+from ...runner.loop import NEVER, EventLoop
 from .restarts import late_from, needs_true_time
 
 if TYPE_CHECKING:
@@ -56,8 +56,8 @@ class IdleTime:
     Without `--skip-idle` it does nothing. Times are counted on the run's clock.
     """
 
-    def __init__(self, phases: Phases, cluster: ProcessCluster) -> None:
-        self._phases = phases
+    def __init__(self, loop: EventLoop, cluster: ProcessCluster) -> None:
+        self._loop = loop
         self._cluster = cluster
         self._skipper = cluster.skipper
         self._leg: Skip | None = None
@@ -77,7 +77,7 @@ class IdleTime:
         The caller calls this again and again while it waits.
         """
         skipper = self._skipper
-        interpreter = self._phases.interpreter
+        interpreter = self._loop.interpreter
         now = self._cluster.now()
         if skipper is None:
             return
@@ -105,7 +105,7 @@ class IdleTime:
         """Skip a little idle time during a long partition, pause or kill, or a slow start after one."""
         if self._skipper is None:
             return
-        status = self._phases.nemesis.status
+        status = self._loop.nemesis.status
         outages = {on.entry.fault for on in status.in_phase(Phase.ON) if not on.fault.needs_true_time}
         lull = lull_of(status, outages)
         if lull is not None and lull[1] - lull[0] >= LONG_OUTAGE:
@@ -151,7 +151,7 @@ class IdleTime:
                 cluster.origin + until, give_up - cluster.clock(), lambda: cluster.selector.select(0)
             )
             cluster.turn(0)
-        self._phases.leave_out(skipper.skipped - before)
+        self._loop.leave_out(skipper.skipped - before)
 
     def _end_leg(self) -> None:
         if self._leg is None or self._skipper is None:
@@ -162,7 +162,7 @@ class IdleTime:
         self._skipper.rest()
         self._leg = None
         self._next_leg = now + ASKING
-        self._phases.interpreter.is_held = False
+        self._loop.interpreter.is_held = False
 
     def _check_progress(self, now: int) -> None:
         assert self._skipper is not None
@@ -174,7 +174,7 @@ class IdleTime:
             why = "the nodes kept restarting, retransmitting or setting very short timers"
             if skipper.busy:
                 why = f"{skipper.busy.most_common(1)[0][0]} hardly ever slept"
-            self._phases.lost = (
+            self._loop.lost = (
                 "The run gave up a long wait, because it could not move the nodes' clocks ahead: "
                 f"{skipper.obstacle or why}. Leave out --skip-idle, and shorten the system's timers instead."
             )

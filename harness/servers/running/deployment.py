@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ...backends.parts import Setup
 from ...errors import UsageError
 from ...plugins import registry
-from ..deployment import Roles
+from ..deployment import AdapterServers
 from ..endpoints import Endpoint
 from ..role_sources import role_source
 from ..roles import roles_of
@@ -29,7 +29,7 @@ UNLIMITED_RATE = 5_000
 """About the most operations a second that the clients of a running system can send."""
 
 
-class RunningSystem(Roles):
+class RunningSystem(AdapterServers):
     """The endpoints of a running system. Nothing is launched."""
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:

@@ -65,6 +65,8 @@ class Controls(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     settings: Configuration
     at: dt.datetime
     outcomes: str
+    splitbrain: str = ""
+    """The release that simulated them, if that was recorded. Another gives a seed another history."""
 
 
 class Remark(

@@ -22,7 +22,7 @@ from ...judging.rules.judgement import CRASH_CHECK
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ...runner.loop import Phases
+    from ...runner.loop import EventLoop
     from ...runner.prepare import Prepared
     from ...workloads.base import Workload
     from .log import TrialRecord
@@ -45,10 +45,10 @@ class TrialChecks:
     hosts.
     """
 
-    def __init__(self, prepared: Prepared, workload: Workload, phases: Phases, history: KeptHistory) -> None:
+    def __init__(self, prepared: Prepared, workload: Workload, loop: EventLoop, history: KeptHistory) -> None:
         resolved, self._spec = prepared.resolved, prepared.spec
         self._workload = workload
-        self._phases = phases
+        self._loop = loop
         self._history = history
         of_operations = [prop for prop in resolved.promises if not prop.reads]
         self._resolved = replace(resolved, promises=of_operations)
@@ -80,7 +80,7 @@ class TrialChecks:
         run.
         """
         workload = self._workload
-        phases = self._phases
+        loop = self._loop
         spec = self._spec
         # An audit can be repeated. A drain, or the final operations of a model, change what they look at.
         if workload.awaited_notes:
@@ -89,11 +89,11 @@ class TrialChecks:
         if final is None or workload.model:
             return (), final is None
         self.has_rehearsed = True
-        deadline = phases.backend.now() + REHEARSAL_NS
-        phases.interpreter.longer_timeouts = dict.fromkeys(workload.slow_functions, REHEARSAL_NS)
+        deadline = loop.backend.now() + REHEARSAL_NS
+        loop.interpreter.longer_timeouts = dict.fromkeys(workload.slow_functions, REHEARSAL_NS)
         with self._history.aside() as lines:
-            has_ended = phases.final(final, lambda: deadline)
-            phases.act(phases.interpreter.abandon(phases.backend.now()))
+            has_ended = loop.final(final, lambda: deadline)
+            loop.act(loop.interpreter.abandon(loop.backend.now()))
         return lines, has_ended and any(line["type"] == "ok" for line in lines[-1:])
 
     def _results(self, rehearsal: Lines) -> list[CheckResult]:
@@ -107,8 +107,8 @@ class TrialChecks:
             members=members,
             notes={member.name: [] for member in members},
             records=(),
-            exits=self._phases.exits,
-            ended=self._phases.backend.now(),
+            exits=self._loop.exits,
+            ended=self._loop.backend.now(),
             reach=(),
         )
         results = check_run(self._resolved, recorded, timeout=CHECK_SECONDS)

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from ...backends.process_cluster import ProcessCluster
     from ...faults.occurrence import FaultRecord
     from ...runner.interpreter import Recorder
-    from ...runner.loop import Phases
+    from ...runner.loop import EventLoop
     from ...runner.prepare import Prepared
     from ...store.directory import RunDirectory
     from ...workloads.base import Workload
@@ -81,13 +81,13 @@ class TrialDriver:
         self._history = KeptHistory(recorder)
         return self._history
 
-    def drive(self, phases: Phases, workload: Workload) -> None:
+    def drive(self, loop: EventLoop, workload: Workload) -> None:
         """Run the trials. No operation is open afterwards."""
         assert self._history is not None
-        phases.interpreter.stop()
-        stage, jobs = self._set_the_stage(phases, workload)
+        loop.interpreter.stop()
+        stage, jobs = self._set_the_stage(loop, workload)
         trials = _Trials(stage, self._traffic, self._log, jobs, self._prepared)
-        checks = TrialChecks(self._prepared, workload, phases, self._history)
+        checks = TrialChecks(self._prepared, workload, loop, self._history)
         # The verdict on a run with one fault says all that a check after that trial would.
         needs_checks = sum(bool(trial.faults) for trial in self._trials) > 1
 
@@ -105,7 +105,7 @@ class TrialDriver:
             self._traffic.hand_over_to_drain()
         else:
             self._traffic.end()
-        phases.drain()
+        loop.drain()
         self._log.rehearsed = checks.has_rehearsed
         self.faults = stage.faults
 
@@ -113,16 +113,16 @@ class TrialDriver:
         """Write down what happened in the trials."""
         write_trials(directory, self._log)
 
-    def _set_the_stage(self, phases: Phases, workload: Workload) -> tuple[Stage, Jobs | None]:
+    def _set_the_stage(self, loop: EventLoop, workload: Workload) -> tuple[Stage, Jobs | None]:
         """Return the `Stage` on which trials run, and a tracker of the workload's jobs, if it has any."""
         spec = self._prepared.spec
         cluster = self._cluster
         traffic = self._traffic
         if not workload.awaited_notes:
-            return Stage(phases, cluster, traffic, Script(lift(None))), None
+            return Stage(loop, cluster, traffic, Script(lift(None))), None
         options = workload.settle(spec.workload_options)
         # The workload's drain waits for the jobs that its generator saw accepted, so that must hear of ours.
-        stage = Stage(phases, cluster, traffic, Script(lift(workload.generator(options, Random(spec.seed)))))
+        stage = Stage(loop, cluster, traffic, Script(lift(workload.generator(options, Random(spec.seed)))))
         jobs = Jobs(stage, traffic, options.get("patience", JOB_SECONDS), spec.skip_idle / SECOND)
         forward = cluster.on_note
 

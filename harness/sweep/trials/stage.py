@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...backends.process_cluster import ProcessCluster
-    from ...runner.loop import Phases
+    from ...runner.loop import EventLoop
     from .script import Ordered, Script
     from .traffic import Stopped, Traffic
 
@@ -43,31 +43,31 @@ class Stage:
     `faults` records each fault at a message. The nemesis records kills.
     """
 
-    def __init__(self, phases: Phases, cluster: ProcessCluster, traffic: Traffic, script: Script) -> None:
+    def __init__(self, loop: EventLoop, cluster: ProcessCluster, traffic: Traffic, script: Script) -> None:
         self.faults: list[FaultRecord] = []
         self.now = cluster.now
-        self._phases = phases
+        self._loop = loop
         self._cluster = cluster
         self._traffic = traffic
         self._script = script
-        self._idle = IdleTime(phases, cluster)
+        self._idle = IdleTime(loop, cluster)
         self._kills = 0
         self._killed: dict[str, int] = {}
         """The nodes that have not been seen back, and when each was killed."""
-        phases.longest_sleep = TURN_NS
+        loop.longest_sleep = TURN_NS
 
     @property
     def is_cut_short(self) -> bool:
-        return bool(self._phases.cut_short)
+        return bool(self._loop.cut_short)
 
     @property
     def operation_seconds(self) -> float:
         """An upper bound on the seconds that an operation can take: twice the clients' timeout."""
-        return 2 * self._phases.interpreter.timeout / SECOND
+        return 2 * self._loop.interpreter.timeout / SECOND
 
     def begin(self, call: TrialCall, thread: int) -> Ordered:
         """Begin an operation."""
-        self._phases.interpreter.go_on(self._script)
+        self._loop.interpreter.go_on(self._script)
         return self._script.order(call, thread)
 
     def finish(self, ordered: Ordered) -> str:
@@ -137,7 +137,7 @@ class Stage:
 
         A node with a role in `pollers` sends requests by itself, and counts as up only once it does so again.
         """
-        phases = self._phases
+        loop = self._loop
         launches = self._cluster.launches
         restarting = [node for node, launch in launches.items() if launch.get("restart") == "always"]
         if not self.wait(
@@ -153,20 +153,20 @@ class Stage:
 
         def are_all_up() -> bool:
             self._idle.during_fault()
-            return phases.nemesis.status.is_done
+            return loop.nemesis.status.is_done
 
         self.wait(all_poll_again, FIRST_WORD_SECONDS)
         self.wait(are_all_up, KILL_SECONDS + restart_allowance(self._cluster) / SECOND)
         self._idle.stop()
-        if not phases.cut_short and any(launches[node].get("port") for node in self._killed):
-            phases.act(phases.interpreter.reconnect())  # their connections to the old process are dead
+        if not loop.cut_short and any(launches[node].get("port") for node in self._killed):
+            loop.act(loop.interpreter.reconnect())  # their connections to the old process are dead
         self._killed.clear()
-        return phases.nemesis.status.is_done and all(
-            kill.has_ended for kill in phases.nemesis.status.occurrences.values()
+        return loop.nemesis.status.is_done and all(
+            kill.has_ended for kill in loop.nemesis.status.occurrences.values()
         )
 
     def _run_until(self, is_over: Callable[[], object], deadline: int) -> None:
-        self._phases.phase("trials", lambda now: bool(is_over()) or now >= deadline, by=(deadline,))
+        self._loop.phase("trials", lambda now: bool(is_over()) or now >= deadline, by=(deadline,))
 
     def _doomed(self) -> Stopped | None:
         stopped = self._traffic.stopped
@@ -183,7 +183,7 @@ class Stage:
 
     def _kill(self, node: str) -> None:
         """Kill a node, and wait until it is dead. The nemesis starts it again."""
-        nemesis = self._phases.nemesis
+        nemesis = self._loop.nemesis
         self._kills += 1
         now = self.now()
         kill = PlannedFault(f"{KILL}-{self._kills}", KILL, DOWN_SECONDS, now / SECOND, target=(node,))

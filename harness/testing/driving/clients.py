@@ -1,8 +1,8 @@
 """The methods of `Cluster` that send client operations and an administrator's requests.
 
-`Clients` is a base class of `Cluster`, which a test runs step by step. It inherits `run_until`, which lets
-time pass, and `begin` and `end`, which control faults. `_run` is the run, and `_case` describes that run.
-`arguments.py` validates the operations, and `samples.py` supplies examples of valid ones.
+`ClientMethods` is a base class of `Cluster`, which a test runs step by step. It inherits `run_until`, which
+lets time pass, and `begin` and `end`, which control faults. `_run` is the run, and `_case` describes that
+run. `arguments.py` validates the operations, and `samples.py` supplies examples of valid ones.
 
 An administrator's request is carried out as the fault `Administration`, so that it is recorded in the run's
 plan and can be replayed. While a server is removed from the cluster, the plan has an entry without actions (a
@@ -41,7 +41,7 @@ REPEAT_SECONDS = 0.1
 """The seconds that `call` pauses before it sends a read again."""
 
 
-class Clients(Faults):
+class ClientMethods(Faults):
     """The methods of `Cluster` that send clients' operations and an administrator's requests.
 
     Operations are recorded in the history, and requests are not.

@@ -106,7 +106,7 @@ class LiveSteps:
             self._requests, selectors.EVENT_READ, lambda _: cluster.events.append(Woken())
         )
         try:
-            stage.run.phases.phase("main", self._turn, by=self._wake_at)
+            stage.run.loop.phase("main", self._turn, by=self._wake_at)
         finally:
             cluster.selector.unregister(self._requests)
         self._recording.add(self._recording.timed(LastStep()))

@@ -11,7 +11,7 @@ import pytest
 
 from splitbrain.backends.base import Kill, Restart
 from splitbrain.backends.events import NodeExited, NodeUp
-from splitbrain.runner.loop import Phases
+from splitbrain.runner.loop import EventLoop
 
 pytestmark = pytest.mark.cluster
 
@@ -44,7 +44,7 @@ def test_a_node_whose_notes_can_not_be_written_has_no_bug(one):
 @pytest.mark.costly
 def test_an_error_of_the_machine_is_a_remark_about_the_run_and_no_crash():
     nemesis = SimpleNamespace(deliver=lambda _event, _now: None)
-    run = Phases(SimpleNamespace(now=lambda: 0), None, nemesis, lambda: False, None, fail_fast=True)
+    run = EventLoop(SimpleNamespace(now=lambda: 0), None, nemesis, lambda: False, None, fail_fast=True)
     crash = NodeExited("n2", "exit status 1", "")
     run._deliver(NodeExited("n1", "exit status 1", "", "the disk is full"))
     assert not run.cut_short

@@ -7,7 +7,6 @@ import textwrap
 from pathlib import Path
 
 import pytest
-from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.judging.remarks.out_of_reach import remarks_on_service_files
@@ -103,7 +102,7 @@ def test_a_race_is_found_wherever_it_stands(case_of, layout):
 def test_a_case_of_an_earlier_release_switches_no_threads_there(case_of):
     case = case_of({"s.py": RACY + TABLE})
     assert held_in(judged(case)[1]) == {"s.py"}
-    assert held_in(judged(replace(case, copies_services=UNSET))[1]) == set()
+    assert held_in(judged(replace(case, shares_globals=True))[1]) == set()
 
 
 @pytest.mark.costly
