@@ -1,8 +1,8 @@
 """Each seeded bug has a replay file that convicts it, and convicts nothing else.
 
 A file here is the smallest story that was found of its bug: `splitbrain run raft --bug NAME --on sim`, then
-`splitbrain shrink RUN`. It holds for the code as it is, so it may have to be made anew when the protocol
-is changed; what must not happen is that the unmutated system breaks a promise in it.
+`splitbrain shrink RUN`. `make replays` records all files anew after a change to a protocol or to the
+simulator. What must not happen is that the unmutated system breaks a promise in one.
 
 A bug that changes nothing is the faithful protocol under a fault that it doesn't claim to survive. Its file
 accuses the system as it is.
@@ -10,15 +10,13 @@ accuses the system as it is.
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from splitbrain.plugins import registry
 from splitbrain.simulation.repetition import repeat
 from splitbrain.simulation.replay_file import read_replay
+from tests.replay.record import FILES, accepted_kinds
 
-FILES = sorted(Path(__file__).parents[1].glob("replays/*.json"))
 SYSTEMS = registry.names("systems")
 
 
@@ -30,8 +28,7 @@ def bugs_of(system):
 def test_a_replay_detects_the_bug_that_it_was_made_for(file):
     replayed = read_replay(file)
     repeated = repeat(replayed)
-    accepted = {kind for name in replayed.case.bugs for kind in bugs_of(replayed.case.system)[name].verdicts}
-    assert set(repeated.assessment.kinds) & accepted, repeated.remarks
+    assert set(repeated.assessment.kinds) & accepted_kinds(replayed.case), repeated.remarks
 
 
 def is_faithful(file):
