@@ -22,6 +22,8 @@ OWN_ENTRIES = (
     "index.sqlite*",
     "explored.jsonl",
     "conclusions.jsonl",
+    "pruned.jsonl",
+    "lineage.json",
 )
 
 

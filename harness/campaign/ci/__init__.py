@@ -13,7 +13,8 @@ seeds begin at the job's number times a million. What a job installs, by system:
                             command, that need only install the compiler
 
 The job has your version of Python, but at most 3.14, or the one that the wheel of `--install` was built for.
-`ci` warns of a wheel that is not for Linux on x86-64. The job's artifact expires after a week.
+`ci` warns of a wheel that is not for Linux on x86-64. On GitHub the job's artifact expires after a week,
+and a small one with the findings after 30 days. On GitLab they are one, which is kept for 30 days.
 
 splitbrain is not on PyPI. With `--install splitbrain`, the job installs only from the index that the secret
 or variable `PIP_INDEX_URL` names, and fails without one.

@@ -5,7 +5,7 @@ It then writes reports whatever the outcome, and fails by the exit codes of the 
 
 A push starts with an empty store and fixed seeds, so that only a change of the code changes its result. A
 night takes new seeds, and the store of the night before from the service's cache, and replays its open
-findings. If the cache has lost the store, it comes from the last artifact (`restore.py`). A night also
+findings. What the cache lacks comes from the artifacts of earlier nights (`restore.py`). A night also
 searches on real processes, if a system can't be simulated.
 """
 
@@ -52,6 +52,10 @@ EXCUSE = f"splitbrain findings excuse $? --store {STORE} {SINCE}"
 """Follows a test that failed, so that known findings fail no job."""
 ARTIFACT_DAYS = 7
 """Each night's artifact has the whole store, so the newest few are enough, and more would fill the quota."""
+FINDINGS_DAYS = 30
+"""For how long the findings outlast a pause. GitHub drops a cache after a week without use."""
+GITLAB_BYTES = 80_000_000
+"""By default a GitLab server of one's own refuses an artifact of over 100 MB, and then fails the job."""
 NEWEST_PYTHON = 14
 """The newest Python 3 for which all that splitbrain depends on has wheels on Debian 12."""
 SSH_KEY, KNOWN_HOSTS = "SPLITBRAIN_SSH_KEY", "SPLITBRAIN_KNOWN_HOSTS"
@@ -76,7 +80,15 @@ TIME_LIMITS = {
 """After how many minutes a service ends a job on its own runners, whatever its timeout, and what to do."""
 ARTIFACT, ARCHIVE = "splitbrain", "splitbrain-results.tar.gz"
 """The names of a job's artifact on GitHub, and of the one file in it."""
-RESTORE = f"test -d {STORE} || splitbrain runs restore --store {STORE}"
+FINDINGS, FINDINGS_ARCHIVE = "splitbrain-findings", "splitbrain-findings.tar.gz"
+"""The same for the small artifact that has only what later nights need (`packing.py`)."""
+PACK = f"{IF_STORED} splitbrain runs pack --store {STORE} {FINDINGS_ARCHIVE}"
+UNTESTED = "splitbrain-untested"
+"""A file in the artifact of a job that ended before its tests, so that later nights miss no store."""
+NOTE_UNTESTED = f"(test -d {STORE} && command -v splitbrain > /dev/null) || touch {UNTESTED}"
+RESTORE = f"splitbrain runs restore --store {STORE}"
+FORGET = "SPLITBRAIN_FORGET"
+"""The variable with the number of the last night whose lost findings the user has given up."""
 GITLAB_TOKEN = "SPLITBRAIN_GITLAB_TOKEN"  # noqa: S105  the name of a variable
 
 
@@ -185,6 +197,10 @@ class Job:
     def command(self) -> tuple[str, ...]:
         """Return the arguments with which a user would test the system."""
         return ("run", self.systems[0].system, *self.options)
+
+    def restore(self) -> str:
+        """Return the command that completes the store. A job that runs on a push has no night by hand."""
+        return f"{RESTORE} --only-scheduled" if self.on_push else RESTORE
 
     def replays(self) -> str:
         """Return the command that replays the open findings. One that is merely not seen fails no job."""
