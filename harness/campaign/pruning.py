@@ -7,24 +7,33 @@ and so does each run that a command or a mark refers to.
 
 from __future__ import annotations
 
+import json
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..errors import UsageError
+from ..store.appending import append_lines
 from ..store.directory import RunDirectory
 from ..store.findings.catalog import findings
 from ..store.findings.index import Query
 from ..store.findings.lookup import runs_of
+from ..store.findings.nights import read_nights
+from ..store.findings.outages import is_outage_id
+from ..store.findings.states import STATES
 from ..store.recognise import shrunk_runs
+from ..store.run_journals import PRUNED, RunResult
 from .journal import CAMPAIGNS, RUNS, fold_journal
 from .record import finished_campaigns
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
     from pathlib import Path
 
     from ..store.findings.index import Index
 
 KEPT_OF_KNOWN = 10
+NOT_FAILED = ("valid", "missed", "unknown")
 
 
 class Pruning(NamedTuple):
@@ -64,22 +73,65 @@ def plan_pruning(index: Index, older_than: str | None, keep_size: int | None) ->
     return Pruning(runs, journals, freed)
 
 
+def runs_beyond_findings(index: Index) -> list[str]:
+    """Return the paths of the runs without which each finding can still be shown and replayed."""
+    surplus = _surplus_failures(index, kept=1, states=STATES)
+    runs = index.find(Query())
+    outages = {night.where for night in read_nights(index.store) if is_outage_id(night.finding)}
+    return [
+        run["path"]
+        for run in runs
+        if (run["verdict"] in NOT_FAILED and run["path"] not in outages) or run["path"] in surplus
+    ]
+
+
+def count_removed(index: Index, paths: Collection[str], store: Path) -> None:
+    """Note in a store's journal the runs that it loses, so that no frequency changes. The index has them."""
+    shown: dict[str, set[str]] = {}
+    with suppress(UsageError):  # without the marks, no failed run is removed
+        findings(index, datetime.now(UTC).date())
+        for row in index.ask("SELECT path, finding FROM found"):
+            shown.setdefault(row["path"], set()).add(row["finding"])
+    faults: dict[int, set[str]] = {}
+    for row in index.ask("SELECT run, fault FROM faults"):
+        faults.setdefault(row["run"], set()).add(row["fault"])
+    lines = [
+        RunResult(
+            system=run["system"],
+            faults=tuple(sorted(faults.get(run["id"], ()))),
+            bugs=tuple(run["bugs"].split()),
+            # The frequency with each setting leaves out the stored runs that are unknown.
+            settings=None if run["verdict"] == "unknown" else json.loads(run["settings"] or "null"),
+            verdict=run["verdict"],
+            findings=tuple(sorted(shown.get(run["path"], ()))),
+            revision=run["revision"] or "",
+            started=run["started"] or "",
+        )
+        for run in index.find(Query(paths=json.dumps([*paths])), oldest_first=True)
+        if not run["is_replay"]
+    ]
+    append_lines(store / PRUNED, lines)
+
+
 def _removable(index: Index, runs: list[dict[str, Any]]) -> list[dict[str, Any]]:
     store = index.store
     latest = {(store / system / "latest").resolve() for system in {run["system"] for run in runs}}
-    surplus = _surplus_failures(index)
+    surplus = _surplus_failures(index, kept=KEPT_OF_KNOWN, states=("known",))
     return [
         run
         for run in runs
         # An unreadable run may be an invalid one, such as from a newer version.
-        if (run["verdict"] not in ("invalid", "running", "damaged") or run["path"] in surplus)
+        if (run["verdict"] in NOT_FAILED or run["path"] in surplus)
         and (store / run["path"]).resolve() not in latest
         and not _is_unchecked(RunDirectory(store / run["path"]))
     ]
 
 
-def _surplus_failures(index: Index) -> set[str]:
-    """Return the paths of the failed runs that only repeat what other runs of known findings show."""
+def _surplus_failures(index: Index, *, kept: int, states: Collection[str]) -> set[str]:
+    """Return the paths of the failed runs that only repeat what other runs of their findings show.
+
+    Of a finding in one of the `states`, the first and the last `kept` runs are needed, and of others all.
+    """
     try:
         found = findings(index, datetime.now(UTC).date())
     except UsageError:  # without the marks, no finding is known
@@ -88,11 +140,11 @@ def _surplus_failures(index: Index) -> set[str]:
     needed: set[str] = set()
     for finding in found:
         paths = [run["path"] for run in runs_of(index, finding)]
-        if finding.state != "known" or finding.remark.runs:
+        if finding.state not in states or finding.remark.runs:
             needed.update(paths)
             continue
         surplus.update(paths)
-        needed.update(paths[:KEPT_OF_KNOWN], paths[-KEPT_OF_KNOWN:])
+        needed.update(paths[:kept], paths[-kept:])
         needed.update([night.where for night in finding.nights if night.shown and night.where][:1])
         needed.update(
             path

@@ -27,6 +27,7 @@ from ..store.findings.lookup import look_up
 from ..store.findings.states import OPEN_STATES
 from ..support.child import Child
 from .waiting import await_outcome
+from ..support.outputs import REPLAY_FILE, refuse_foreign
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -120,6 +121,7 @@ def shrink_finding(
         UsageError: it doesn't show the finding any more.
     """
     output = store / SMALLEST / f"{finding.id}.json"
+    refuse_foreign(output, REPLAY_FILE)
     case = case_to_shrink(finding.replay)
 
     def clock() -> float:

@@ -33,8 +33,10 @@ class Kind(NamedTuple):
         return Kind(f"{self.name} or {other.name}", self.head + b"|" + other.head)
 
 
+BASELINE = Kind("baseline", rb'\{\s*("version": \d+,\s*)?"campaign": |\{?[\s\0]*\Z')
 CERTIFICATE = Kind("certificate", rb'\{"version": \d+, (?=[^\n]*"(kind|model|claim|level)": )')
 DIAGRAM = Kind("diagram", rb'<svg xmlns="[^"]+" role="img" [^>]*><style>\s*svg \{ color-scheme: light dark;')
+FINDINGS_ARCHIVE = Kind("archive of findings", rb"\x1f\x8b\x08\x08.{6}archive of findings\0")
 GRAPH = Kind("graph", rb'digraph witness \{|<graphml .* attr\.name="blamed"')
 JUNIT = Kind(
     "JUnit report",

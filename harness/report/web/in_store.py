@@ -23,6 +23,7 @@ from urllib.parse import quote, unquote
 from ...errors import UsageError
 from ...store.findings.catalog import SMALLEST
 from ...support.files import replace_file
+from ...support.outputs import PAGE, RUN_ARCHIVE, refuse_foreign
 from ..campaign_page import render_campaign_page
 from ..run_page import REPORT
 from .run_links import rewrite_links
@@ -67,6 +68,7 @@ def write_pages(store: Path, summary: CampaignSummary, deadline: float = inf) ->
     for address, page in pages.items():
         with suppress(UsageError):  # the campaign's result stands without it
             content = page.download or _linked(page.text, address, written, store)
+            refuse_foreign(store / _file_of(address), RUN_ARCHIVE if page.download else PAGE)
             replace_file(store / _file_of(address), content)
     return made.keys() == set(addresses[1:])
 
@@ -78,6 +80,7 @@ def renew_finding_page(store: Path, finding: str) -> None:
         page = Site(store, static=True, layout="base.html").page(address)
         if page.is_ok:
             with suppress(UsageError):  # the page says when it was written
+                refuse_foreign(file, PAGE)
                 replace_file(file, _linked(page.text, address, (), store))
 
 

@@ -56,7 +56,7 @@ FROM others LEFT JOIN moved ON what = others.finding WHERE others.finding <> ''
 """How often each finding was seen, for each set of seeded bugs, each revision and each configuration."""
 TOTALS = """
 SELECT system, bugs, runs FROM totals WHERE fault = '' AND verdict NOT IN ('damaged', 'running')
-UNION ALL SELECT system, bugs, sum(runs) FROM others GROUP BY system, bugs
+UNION ALL SELECT system, bugs, sum(runs) FROM others WHERE finding = '' GROUP BY system, bugs
 UNION ALL SELECT system, bugs, -count(*) FROM runs
     WHERE is_replay AND verdict NOT IN ('damaged', 'running') GROUP BY system, bugs
 """
@@ -64,7 +64,8 @@ UNION ALL SELECT system, bugs, -count(*) FROM runs
 TOTALS_BY_SETTINGS = """
 SELECT system, settings, count(*) AS runs FROM runs INDEXED BY by_settings
     WHERE NOT is_replay AND bugs = '' AND verdict IN ('valid', 'invalid', 'missed') GROUP BY system, settings
-UNION ALL SELECT system, settings, sum(runs) FROM others WHERE bugs = '' GROUP BY system, settings
+UNION ALL SELECT system, settings, sum(runs) FROM others WHERE bugs = '' AND finding = ''
+    GROUP BY system, settings
 """
 EASIEST_RUN_OF_EACH = """
 SELECT finding, path, backend, bugs, cause, sentence, settings,

@@ -20,6 +20,7 @@ verdict `damaged`, with the reason.
 from __future__ import annotations
 
 import os
+import re
 import sqlite3
 import time
 from contextlib import ExitStack, closing, suppress
@@ -39,6 +40,12 @@ if TYPE_CHECKING:
 Result = TypeVar("Result")
 
 INDEX = "index.sqlite"
+APPLICATION_ID = int.from_bytes(b"splt")
+OUR_HEAD = re.compile(
+    rb"SQLite format 3\0(.{52}splt|.*CREATE TABLE runs \([^)]*path TEXT[^)]*verdict TEXT, kinds TEXT)", re.DOTALL
+)
+"""How an index begins. Releases up to 0.15.0 set no application ID, and are known by their columns."""
+SCHEMA_BYTES = 1 << 17
 UNAVAILABLE = (
     *(sqlite3.SQLITE_BUSY, sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_FULL),
     *(sqlite3.SQLITE_IOERR, sqlite3.SQLITE_READONLY),
@@ -169,8 +176,8 @@ class Query:
 class Index:
     """An open connection to the SQLite index of a store's runs.
 
-    The index is kept in memory if its file can't be written. The same goes for a store without runs, so that
-    no file is created under a mistyped path.
+    The index is kept in memory if its file can't be written, or is somebody else's. The same goes for a store
+    without runs, so that no file is created under a mistyped path.
     """
 
     def __init__(self, store: Path) -> None:
@@ -208,7 +215,8 @@ class Index:
         if is_damaged:
             self._database.close()
             with suppress(OSError):
-                (self.store / INDEX).unlink()
+                if _is_ours(self.store / INDEX):
+                    (self.store / INDEX).unlink()
             with suppress(sqlite3.DatabaseError):
                 self._begin_anew(_open_file(self.store / INDEX))
                 return work()
@@ -353,9 +361,21 @@ def _is_unavailable(error: Exception) -> bool:
     return getattr(error, "sqlite_errorcode", 0) & 0xFF in UNAVAILABLE  # the higher bits give details
 
 
+def _is_ours(path: Path) -> bool:
+    """Return whether a file is missing, empty, or an index of any release. No other is even opened."""
+    try:
+        with path.open("rb") as file:
+            head = file.read(SCHEMA_BYTES)
+    except OSError:
+        return not os.path.lexists(path)
+    return not head or OUR_HEAD.match(head) is not None
+
+
 def _open_file(path: Path) -> sqlite3.Connection:
     """Open the index, made anew if it is damaged or of another version. Fall back on one in memory."""
     for _ in range(2):  # the second attempt follows the deletion of an unusable file
+        if not _is_ours(path):
+            break
         try:
             with ExitStack() as unless_usable:
                 database = unless_usable.enter_context(closing(sqlite3.connect(path, timeout=30)))
@@ -394,7 +414,8 @@ def _open_in_memory() -> sqlite3.Connection:
 
 
 def _create_tables(database: sqlite3.Connection) -> None:
-    database.executescript(f"BEGIN IMMEDIATE; {SCHEMA} PRAGMA user_version = {VERSION}; COMMIT;")
+    marks = f"PRAGMA user_version = {VERSION}; PRAGMA application_id = {APPLICATION_ID};"
+    database.executescript(f"BEGIN IMMEDIATE; {SCHEMA} {marks} COMMIT;")
 
 
 def _require_writable(database: sqlite3.Connection) -> None:

@@ -47,6 +47,7 @@ from ...migrations.findings import current_id
 from ...migrations.versions import version_of
 from ...support.checkouts import checkout_of
 from ...support.files import replace_file
+from ...support.pasted_toml import without_paste_marks
 from ...support.typed_json import from_json, load_text, parse_toml
 from .configuration import Configuration
 from .scope import Settings
@@ -241,16 +242,26 @@ def change_remark(store: Path, finding: str, **said: Any) -> None:
 def change_remark_in(path: Path, finding: str, **said: Any) -> None:
     """Set fields of a finding's entry in a file, as `change_remark` does."""
     import tomlkit
+    from tomlkit.items import Table
 
     path = path.resolve()  # the user may have linked one file into several stores
     with _locked(path):
         marked = _read(path).get(finding, Remark())
-        document = tomlkit.parse(load_text(path, "The file of marks") or f"version = {VERSION}\n")
+        text = without_paste_marks(load_text(path, "The file of marks")) or f"version = {VERSION}\n"
+        document = tomlkit.parse(text)
         # Entries under the finding's old IDs are replaced by one under today's.
         for old in [marked_id for marked_id in document if current_id(marked_id) == finding != marked_id]:
             del document[old]
             said = asdict(marked) | said
-        entry = document.setdefault(finding, tomlkit.table())
+        entry = document.get(finding)
+        if not isinstance(entry, Table) or entry.is_super_table():
+            # Dotted keys and inline tables can't take every change, so such an entry is written anew.
+            fields = entry.unwrap() if entry is not None else {}
+            if entry is not None:
+                del document[finding]
+                document = tomlkit.parse(tomlkit.dumps(document))
+            document[finding] = entry = tomlkit.table()
+            entry.update(fields)
         for name, value in said.items():
             key = name.replace("_", "-")
             entry.pop(key, None)
