@@ -20,6 +20,7 @@ from ..store.directory import RunDirectory
 from ..store.findings.catalog import SMALLEST
 from ..store.findings.nights import record_nights
 from ..store.findings.outages import record_outages
+from ..spec.sharing import secrets_to_withhold
 from ..support.files import replace_file
 from ..support.outputs import JUNIT, write_output
 from ..support.typed_json import to_json
@@ -68,7 +69,8 @@ def finish(
     summary = _summary(campaign, schedule, totals)
     if junit is not None:
         with suppress(UsageError):  # it may be on another disk
-            replace_file(junit, render_campaign_junit(summary))
+            report = secrets_to_withhold(Path(summary.store)).mask(render_campaign_junit(summary))
+            write_output(junit, report, JUNIT)
     return summary
 
 
@@ -128,8 +130,10 @@ def _write_summary(campaign: Campaign, summary: CampaignSummary, junit: Path | N
     text = render_campaign(summary, width=100, verbose=True, colour=False)
     replace_file(campaign.folder / "summary.txt", text + "\n")
     replace_file(campaign.folder / SUMMARY, json.dumps(to_json(summary), indent=1) + "\n")
-    for file in filter(None, (campaign.folder / "junit.xml", junit)):
-        write_output(file, render_campaign_junit(summary), JUNIT)
+    report = render_campaign_junit(summary)
+    write_output(campaign.folder / "junit.xml", report, JUNIT)
+    if junit is not None:
+        write_output(junit, secrets_to_withhold(Path(summary.store)).mask(report), JUNIT)
 
 
 def _shrink_failing(

@@ -21,7 +21,7 @@ from ..store.directory import RunDirectory
 from ..store.recognise import is_run
 from .check_options import check_options
 from .help import OptionsByTopic
-from .options import PATH, console, emit
+from .options import PATH, console, emit, refuse_options, share_option
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -38,9 +38,10 @@ if TYPE_CHECKING:
     " that reproduce the bug.",
 )
 @click.option("--kind", metavar="K", help="The kind of violation that --issue is about [default: the first].")
+@share_option
 @click.option("--json", "json_output", is_flag=True, help="Print one line of JSON for each run.")
 def report(
-    runs: tuple[Path, ...], *, issue: Path | None, kind: str | None, json_output: bool, **options: Any
+    runs: tuple[Path, ...], *, issue: Path | None, kind: str | None, shared: tuple[str, ...], json_output: bool, **options: Any
 ) -> int:
     """Write report.html into the directory of each RUN: one file that opens in a browser, with no network.
 
@@ -58,7 +59,7 @@ def report(
     if issue is not None:
         if len(runs) > 1:
             raise UsageError("--issue takes one run: a report is about one bug.")
-        withheld = write_issue(RunDirectory(runs[0]), issue, kind)
+        withheld = write_issue(RunDirectory(runs[0]), issue, kind, shared)
         for sentence in withheld.sentences():
             click.echo(sentence, err=True)
         if any(name.startswith(f"{CODE}/") for name in withheld.left_out):
@@ -69,6 +70,7 @@ def report(
         return VALID
     if kind is not None:
         raise UsageError("--kind is for --issue; the page shows every violation.")
+    refuse_options(["--share"], "is for --issue; the page stays on this machine")
     code = VALID
     for run in runs:
         say_which_code(run, console(), as_it_was=True)

@@ -23,7 +23,7 @@ from ..store.findings.index import VERDICTS, Index, Query
 from ..store.findings.lookup import runs_of
 from ..store.ignoring import is_store
 from ..support.durations import seconds_in
-from .options import COUNT, PATH, ListingGroup, all_of, emit, json_option, refuse_options, store_option
+from .options import COUNT, PATH, ListingGroup, all_of, emit, json_option, refuse_options, share_option, store_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -134,7 +134,10 @@ def runs(store: Path, *, limit: int, form: str, rebuild: bool, **wanted: str | N
     elif form == "github":
         emit(report.render_annotations(found), commands=True)
     elif form == "junit":  # it says that it is UTF-8, which standard output may not be
-        emit(report.render_junit(found).encode("ascii", "xmlcharrefreplace").decode())
+        from ..spec.sharing import secrets_to_withhold
+
+        text = secrets_to_withhold(store).mask(report.render_junit(found))
+        emit(text.encode("ascii", "xmlcharrefreplace").decode())
     else:
         emit(report.render_runs(found, counts, str(store)))
 
@@ -179,32 +182,62 @@ def compare(one: Path, other: Path, *, json_output: bool) -> None:
 
 @runs.command()
 @store_option
-def mask(store: Path) -> None:
+@share_option
+def mask(store: Path, shared: tuple[str, ...]) -> None:
     """Take private files and secrets out of a store before you pass it on, as in the artifact of a CI job.
 
     A run's logs and settings are masked when it ends. This also masks its history, its copy of your code, and
     the reports, and does so for runs that were killed or are of earlier releases. A file of a node's data
     that holds a secret is deleted, since masking would damage it.
+
+    The values of settings and of servers' variables go too, unless they are known to be harmless. A setting
+    that is committed in a TOML or YAML file of this checkout stays, so that the next night can replay.
     """
-    from ..spec.sharing import mask_folder, secrets_of
+    from ..spec.sharing import mask_folder, secrets_to_withhold
 
     require_store(store)
     if not is_store(store):
         raise UsageError(f"{store} holds other files than runs, which would be changed too; name a store.")
-    emit("\n".join(mask_folder(store, secrets_of(store)).sentences()) or f"{store} holds no known secret.")
+    secrets = secrets_to_withhold(store, shared, stays_with_checkout=True)
+    emit("\n".join(mask_folder(store, secrets).sentences()) or f"{store} holds no known secret.")
 
 
 @runs.command()
 @store_option
-def restore(store: Path) -> None:
-    """In a nightly CI job whose cache is lost, get the store from an earlier night's artifact.
+@click.option("--only-scheduled", is_flag=True, help="Take no job that was started by hand for a night.")
+@click.option(
+    "--forget",
+    type=click.IntRange(0),
+    envvar="SPLITBRAIN_FORGET",
+    metavar="N",
+    help="Go on without the lost nights up to the run or pipeline N [default: $SPLITBRAIN_FORGET].",
+)
+def restore(store: Path, *, only_scheduled: bool, forget: int | None) -> None:
+    """In a nightly CI job, check that the store continues the last night, and get what it lacks.
 
-    The jobs of `splitbrain ci` do that. The exit code is 2 if no store can be had, unless this is the first
-    night.
+    The jobs of `splitbrain ci` do that. It asks GitHub or GitLab for the earlier nights, and downloads the
+    artifacts of those that the store lacks. The exit code is 2 if the service can't be asked, or if the store
+    of a night that failed is lost.
     """
     from ..campaign.ci.restore import restore as restore_store
 
-    emit(f"{store} is there, so nothing was restored." if store.exists() else restore_store(store))
+    emit(restore_store(store, only_scheduled=only_scheduled, forget=forget or 0))
+
+
+@runs.command()
+@click.argument("archive", metavar="OUT.tar.gz", type=PATH)
+@store_option
+def pack(archive: Path, store: Path) -> None:
+    """Write a small archive with what later nights need of a store: findings, counts and the baseline.
+
+    It has a few runs of each finding, without the nodes' data. Run `splitbrain runs mask` first if it is to
+    leave this machine.
+    """
+    from ..campaign.ci.packing import pack_findings
+
+    with open_index(store) as index:
+        kept = pack_findings(index, archive)
+    emit(f"Wrote the findings of {store} to {archive}, with {plural(kept, 'run')}.")
 
 
 @runs.command()
@@ -226,19 +259,20 @@ def prune(store: Path, *, older_than: str | None, keep_size: int | None, dry_run
     """Remove old runs. Invalid, unreadable and unchecked ones stay, and so does each system's latest.
 
     Of a known finding, only the first and the last ten runs stay. The journals of old campaigns are reduced
-    to counts.
+    to counts. A removed run still counts for how often a finding shows.
     """
     if older_than is None and keep_size is None:
         raise UsageError("Choose the runs to remove with --older-than 30d, --keep-size 10GB, or both.")
     from ..campaign.journal import fold_journal
-    from ..campaign.pruning import plan_pruning
+    from ..campaign.pruning import count_removed, plan_pruning
 
     with open_index(store) as index:
         stored = sum(index.count(Query(), "verdict").values())
         chosen = plan_pruning(index, older_than, keep_size)
         if not dry_run:
-            for path in chosen.runs:  # first, since folding a journal needs some room
+            for path in chosen.runs:  # first, since the journals need some room
                 shutil.rmtree(store / path, ignore_errors=True)
+            count_removed(index, [path for path in chosen.runs if not is_run(store / path)], store)
             for folder in chosen.journals:
                 fold_journal(folder)
             index.refresh(time.time_ns())

@@ -3,11 +3,13 @@
     nodes/N/start.json        its command, environment, files and folders
     nodes/N/struck/PID.tar    its data as the last strike left it (`agent/disk/struck_folders.py`)
 
-A valid run keeps neither, nor the data that came from hosts or namespaces (`agent/node_data.py`).
+A valid run keeps neither, nor the data that came from hosts or namespaces (`agent/node_data.py`). It keeps
+only a server's variables, which have to be masked in its logs when it is passed on (`spec/withholding.py`).
 """
 
 from __future__ import annotations
 
+import json
 import shutil
 from typing import TYPE_CHECKING, Any
 
@@ -34,10 +36,10 @@ def write_starts(directory: RunDirectory, launches: Mapping[str, Launch], secret
         start: dict[str, Any] = {
             key: launch.get(key) for key in ("address", "port", "folder", "home", "user")
         }
+        start["environment"] = {key: public(value) for key, value in launch["environment"].items()}
         # What an image is given comes from the user's own files, such as a compose project's `.env`.
         if not (image := launch.get("build", {}).get("image")) and "container" not in launch:
             start["command"] = list(map(public, launch["restart_command"]))
-            start["environment"] = {key: public(value) for key, value in launch["environment"].items()}
             start["files"] = {path: public(text) for path, text in launch["files"].items()}
             start["prepare"] = [list(map(public, words)) for words in launch["prepare"]]
         (directory.nodes / name).mkdir(exist_ok=True)
@@ -48,7 +50,7 @@ def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
     """Delete what a run saved for debugging its servers, unless the verdict needs it.
 
     A copy of a data folder is kept only if the verdict names it. The record of how each server was started is
-    kept only if the run failed.
+    kept only if the run failed, or the server has variables.
     """
     folders = (verdict.context or {}).get("strike", {}).get("folders", {})
     named = {directory.path / path for path in folders.values()}
@@ -60,7 +62,8 @@ def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
             archive.unlink()
     if verdict.valid is not False:
         for start in directory.nodes.glob(f"*/{START}"):
-            start.unlink()
+            if not json.loads(start.read_bytes()).get("environment"):
+                start.unlink()
 
 
 def drop_fetched_data(directory: RunDirectory) -> None:

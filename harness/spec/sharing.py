@@ -1,7 +1,7 @@
 """The one way by which runs leave the machine: as a bug report, a download, or the artifact of a CI job.
 
 `mask_folder` takes the private files out of a folder of runs (`support/private_files.py`), and masks the
-secrets in all others (`store/masking.py`). That covers the runs of earlier releases too, and those whose
+secrets in all others (`store/masking.py`), and the values that may be secrets (`withholding.py`). That covers the runs of earlier releases too, and those whose
 controller was killed. A run's record is renewed for what was masked, so it can still be judged and replayed.
 A file that had been changed before stays marked as changed.
 """
@@ -11,6 +11,7 @@ from __future__ import annotations
 import io
 import json
 import shutil
+import sys
 import tempfile
 from contextlib import suppress
 from pathlib import Path
@@ -20,17 +21,19 @@ from zipfile import ZIP_DEFLATED, ZipFile
 from ..errors import UsageError, writing
 from ..plugins.allowed_code import CODE, digest
 from ..store.directory import RunDirectory
-from ..store.masking import holds_secret, is_data, is_log, mask_json_file, mask_log, mask_page, regular_files
+from ..store.masking import holds_secret, is_data, is_log, mask_json_file, mask_log, mask_page, note_left, regular_files
 from ..store.withheld import WITHHELD, Withheld
 from ..support.files import replace_file
 from ..support.kept_secrets import concealed, known_secrets
 from ..support.private_files import SECRET_FILE, private_files
 from ..support.typed_json import to_json
+from .harmless import Vocabulary, built_in_sources
 from .record import RUN, describe, record_digest, stored_record
 from .run_code import folders_of, named_in_source, stored_code
+from .withholding import Withholding, withhold_in_document
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Collection, Iterator
 
     from ..support.user_secrets import Secrets
 
@@ -84,6 +87,44 @@ def secrets_of(top: Path) -> Secrets:
     return secrets
 
 
+def secrets_to_withhold(top: Path, shared: Collection[str] = (), *, stays_with_checkout: bool = False) -> Secrets:
+    """Return the `secrets_of` a run or a store, with all values in it that are not known to be harmless.
+
+    The other arguments are those of `Withholding`.
+    """
+    secrets = secrets_of(top)
+    withholding = Withholding(secrets, shared, stays_with_checkout=stays_with_checkout)
+    sources: dict[tuple[str, ...], list[bytes]] = {}
+    for run in _runs_in(top):
+        spec = _spec_of(run)
+        starts = list(map(_document, sorted(run.glob("nodes/*/start.json"))))
+        if not spec.get("settings") and not any(start.get("environment") for start in starts):
+            continue
+        code = stored_code(run)
+        if (version := tuple(file.sha256 for file in code)) not in sources:
+            sources[version] = _public_source(run)
+        own = [str(start.get(name) or "") for start in starts for name in ("address", "folder", "home")]
+        own += [str(Path(start["folder"]).parent) for start in starts if start.get("folder")]
+        own += [*map(str, folders_of(code)), *(file.original for file in code), sys.prefix, sys.executable]
+        names = {name: spec.get(name) for name in ("system", "workload", "workload_options", "seed")}
+        words = [names, [member[:2] for member in spec.get("members", ())], [start.get("port") for start in starts]]
+        vocabulary = Vocabulary([*sources[version], json.dumps(words).encode()], own)
+        withholding.add_settings(spec.get("settings") or {}, vocabulary)
+        for start in starts:
+            withholding.add_variables(start.get("environment") or {}, vocabulary)
+    if not (top / RUN).is_file():
+        tested = [file.read_bytes() for file in top.glob("campaigns/*/sources/**/*.py")]
+        known = [*tested, *built_in_sources([]), *(text for texts in sources.values() for text in texts)]
+        withholding.add_journals(top, Vocabulary(known))
+    return secrets
+
+
+def _public_source(run: Path) -> list[bytes]:
+    private = _private_code(run)
+    code = [file.read_bytes() for file in regular_files(run / CODE) if file not in private and file.suffix != ".pyc"]
+    return [*code, *built_in_sources(code)]
+
+
 def mask_folder(top: Path, secrets: Secrets, edit: Callable[[Path], None] = lambda _file: None) -> Withheld:
     """Make a run or a store fit to be passed on, in place. Return all that it lacks by then.
 
@@ -103,6 +144,8 @@ def mask_folder(top: Path, secrets: Secrets, edit: Callable[[Path], None] = lamb
             prefix = folder.relative_to(top)
             whole.left_out |= {(prefix / name).as_posix(): why for name, why in withheld.left_out.items()}
             whole.masked |= withheld.masked
+            whole.values |= withheld.values
+            whole.left |= withheld.left
     return whole
 
 
@@ -126,6 +169,7 @@ def _mask_files(
     intact = set(_intact_files(folder, before)) if is_intact else set()
     private = _private_code(folder) if is_run else {}
     secrets.masked.clear()
+    secrets.left.clear()
     if is_intact and (settings := before["spec"].get("settings")) and concealed(settings) != settings:
         spec = before["spec"] | {"settings": concealed(settings)}
         RunDirectory(folder).write(RUN, before | {"spec": spec})
@@ -136,7 +180,9 @@ def _mask_files(
             withheld.left_out[path.as_posix()] = private.get(file, HOLDS_SECRET)
         else:
             edit(file)
-    withheld.masked |= secrets.masked
+            if file.name != WITHHELD:
+                note_left(file, secrets)
+    withheld.add(secrets)
     if is_intact:
         _renew_record(folder, before, intact, withheld)
     if is_run:
@@ -147,13 +193,15 @@ def _mask_files(
 def _mask_file(file: Path, path: Path, secrets: Secrets, withheld: Withheld) -> bool:
     """Mask a file, whose `path` is that in its run or store. Return False if it has to be left out."""
     is_code = path.parts[0] == CODE
+    if secrets.withheld and file.suffix == ".json" and not (is_code or is_data(path) or is_log(path)):
+        withhold_in_document(file, secrets)
     if file.suffix != ".html" and not holds_secret(file, secrets):
         return True
     if is_log(path):
         mask_log(file, secrets)
     elif is_data(path) or (text := _text_of(file)) is None:
         return not (
-            secrets.find(file.read_bytes(), is_strict=True) if is_code else holds_secret(file, secrets)
+            secrets.find(file.read_bytes(), is_strict=True, is_code=True) if is_code else holds_secret(file, secrets)
         )
     elif file.suffix in (".json", ".jsonl") and not is_code:
         mask_json_file(file, secrets)

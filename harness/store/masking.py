@@ -53,9 +53,16 @@ def mask_output(run: Path, secrets: Secrets) -> None:
         if secrets.placeholders:
             with _mapped(file) as data:
                 left = {place.placeholder for place in secrets.find(data, is_strict=True)} if data else set()
+                secrets.note_left(data or b"")
             for secret, placeholder in secrets.placeholders.items():
                 if placeholder in left:
                     keep(name_in(placeholder), secret)
+
+
+def note_left(file: Path, secrets: Secrets) -> None:
+    """Let `secrets` note which of them a masked file still has."""
+    with _mapped(file) as data:
+        secrets.note_left(data or b"")
 
 
 def regular_files(folder: Path) -> list[Path]:
@@ -122,13 +129,16 @@ def mask_page(page: str, secrets: Secrets) -> str:
     def mask_packed(packed: str) -> str:
         with suppress(ValueError, zlib.error):  # a column of numbers, or no packed text at all
             text = zlib.decompress(b64decode(packed)).decode()
-            if "\0" not in text and (masked := secrets.mask(text)) != text:
+            masked = text if "\0" in text else secrets.mask(text)
+            secrets.note_left(masked.encode())
+            if masked != text:
                 return b64encode(zlib.compress(masked.encode())).decode()
         return packed
 
     pieces = _PACKED.split(page)
     pieces[0::2] = map(secrets.mask, pieces[0::2])
     pieces[1::2] = map(mask_packed, pieces[1::2])
+    secrets.note_left("".join(pieces[0::2]).encode(errors="replace"))
     return "".join(pieces)
 
 

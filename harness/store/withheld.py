@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Literal, Self
 
 from msgspec import Struct, field
 
@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from ..support.user_secrets import Secrets
+
 WITHHELD = "withheld.json"
 
 
@@ -28,6 +30,10 @@ class Withheld(Struct, kw_only=True):
     """The reason for each file."""
     masked: set[str] = field(default_factory=set)
     """The names of the secrets."""
+    values: set[str] = field(default_factory=set)
+    """Those of the names whose values were only not known to be harmless."""
+    left: set[str] = field(default_factory=set)
+    """Those of the names whose values still stand somewhere."""
     masked_code: set[str] = field(default_factory=set)
     """The user's files that have a placeholder in place of a secret."""
 
@@ -37,17 +43,34 @@ class Withheld(Struct, kw_only=True):
             return from_json(cls, load_json(run / WITHHELD, "The file"), WITHHELD)
         return cls()
 
+    def add(self, secrets: Secrets) -> Self:
+        """Add what has been masked of some secrets."""
+        self.masked |= secrets.masked
+        self.values |= secrets.masked & secrets.releasable
+        self.left |= secrets.left & self.masked
+        return self
+
     def save(self, run: Path) -> None:
         """Write it into a run, unless nothing was withheld."""
         if self.left_out or self.masked:
-            lists = {"masked": sorted(self.masked), "masked_code": sorted(self.masked_code)}
+            lists = {name: sorted(getattr(self, name)) for name in ("masked", "values", "left", "masked_code")}
             RunDirectory(run).write(WITHHELD, to_json(self) | lists)
 
     def sentences(self) -> Iterator[str]:
         if self.left_out:
             yield f"Left out: {with_reasons(self.left_out)}."
-        if self.masked:
-            yield f"Masked: the secret{'s' * (len(self.masked) > 1)} {', '.join(sorted(self.masked))}."
+        if gone := sorted(self.masked - self.values - self.left):
+            yield f"Masked: the secret{'s' * (len(gone) > 1)} {', '.join(gone)}."
+        if values := sorted(self.values):
+            yield (
+                f"Withheld, because it may be a secret: the value of {', '.join(values)}. To pass on a value, "
+                f"give this command an option such as `--share {values[0]}`."
+            )
+        if self.left:
+            yield (
+                f"The value of {', '.join(sorted(self.left))} is a plain word or number, so it was not taken "
+                "out in all places."
+            )
 
 
 def require_withheld(run: Path) -> None:

@@ -30,6 +30,8 @@ LENT = "SPLITBRAIN_LENT"
 """The variable in which a worker's processes have a campaign's secrets, as JSON."""
 FOLDER = "folder"
 """The name under which a bug report keeps a path of the user's. Anywhere else that path is no secret."""
+TEXT, JSON = VALUE_KINDS = "text.", "json."
+"""They begin the name under which a withheld setting is kept. On this machine that is no secret either."""
 _NO_TEXT = re.compile(r"|true|false|null|yes|no|on|off|none|-?[\d.]+|[\[{].*[\]}]", re.DOTALL)
 """What is typed for a setting that may be a switch, a number or a list."""
 
@@ -39,7 +41,7 @@ def known_secrets(folders: Iterable[Path] = ()) -> Secrets:
     secrets = Secrets()
     for file, value in _kept().items():
         name, _, number = file.rpartition(" ")
-        if name != FOLDER:
+        if name != FOLDER and not name.startswith(VALUE_KINDS):
             secrets.add(name, value, number)
     here = ""
     with suppress(OSError):
@@ -57,11 +59,22 @@ def known_secrets(folders: Iterable[Path] = ()) -> Secrets:
 def keep(name: str, secret: str) -> str:
     """Keep a secret, and return its placeholder. Equal secrets get the same, so that runs can be compared."""
     name = re.sub(r"[^\w.-]", "-", name)
-    file = next((file for file, value in _kept().items() if value == secret), f"{name} {os.urandom(6).hex()}")
+    alike = (file for file, value in _kept().items() if value == secret and _kind(file) == _kind(name))
+    file = next(alike, f"{name} {os.urandom(6).hex()}")
     if file in _kept() or (LENT not in os.environ and _write(file, secret)):
         return f"[secret {file}]"
     os.environ[variable_for(name)] = secret  # so it lasts as long as this command
     return f"[secret {name}]"
+
+
+def keep_value(name: str, value: Any) -> str:
+    """Keep the value of a setting that is withheld, and return its placeholder."""
+    return keep(TEXT + name, value) if isinstance(value, str) else keep(JSON + name, json.dumps(value))
+
+
+def _kind(name: str) -> str:
+    """Return "" for the name of a secret. A withheld value is reused only under its own name."""
+    return name.partition(" ")[0] if name.startswith(VALUE_KINDS) else ""
 
 
 def to_lend(words: Iterable[str]) -> dict[str, str]:
@@ -78,7 +91,7 @@ def borrow(secrets: Mapping[str, str]) -> None:
 
 def variable_for(name: str) -> str:
     """Return the variable in which the user gives a secret that is not kept here."""
-    return PREFIX + re.sub(r"\W", "_", name).upper()
+    return PREFIX + re.sub(r"\W", "_", name.removeprefix(TEXT).removeprefix(JSON)).upper()
 
 
 def concealed(settings: Mapping[str, Any], hide: Callable[[str, str], str] = keep) -> dict[str, Any]:
@@ -121,7 +134,18 @@ def revealed(value: Any, *, asks: bool = True) -> Any:
         missing.extend([variable_for(found[1])] * (secret is None))
         return found[0] if secret is None else secret
 
-    whole = _with_texts(value, lambda text: PLACEHOLDER.sub(secret_for, text))
+    def reveal(text: str) -> Any:
+        filled = PLACEHOLDER.sub(secret_for, text)
+        found = PLACEHOLDER.fullmatch(text)
+        if not found or filled == text or not found[1].startswith(VALUE_KINDS):
+            return filled
+        try:
+            kept = json.loads(filled) if found[1].startswith(JSON) else filled
+        except ValueError as error:
+            raise UsageError(f"{variable_for(found[1])} must be a number or a list, in JSON.") from error
+        return _with_texts(kept, lambda part: PLACEHOLDER.sub(secret_for, part))  # it may hold a password
+
+    whole = _with_texts(value, reveal)
     if missing and asks:
         variables = " and ".join(dict.fromkeys(missing))
         raise UsageError(
@@ -152,7 +176,7 @@ def _concealed(name: str, value: Any, hide: Callable[[str, str], str]) -> Any:
     return _with_texts(value, conceal)
 
 
-def _with_texts(value: Any, change: Callable[[str], str]) -> Any:
+def _with_texts(value: Any, change: Callable[[str], Any]) -> Any:
     if isinstance(value, dict):
         return {name: _with_texts(part, change) for name, part in value.items()}
     if type(value) in (list, tuple):

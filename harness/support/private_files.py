@@ -20,13 +20,13 @@ import subprocess
 from collections import defaultdict
 from contextlib import suppress
 from functools import cache
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from .checkouts import checkout_of, without_repository_variables
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
-    from pathlib import Path
 
 IGNORED = "Git ignores it"
 UNREADABLE = "other users may not read it"
@@ -42,6 +42,8 @@ KEY_BYTES = 16_384
 COMPILED_SUFFIXES = (".jar", ".class", ".wasm", ".beam", ".dll", ".node")
 SCRIPT_SUFFIXES = (".py", ".js", ".mjs", ".cjs", ".rb", ".php", ".lua")
 NAMES_SHOWN = 10
+GIT = ("git", "-c", "safe.directory=*", "-c", "core.fsmonitor=false")
+"""The checkout may be another user's, as in a container, so its settings must not start a program."""
 
 
 def private_files(files: Iterable[Path], example: Path, *, named: Collection[Path] = ()) -> dict[Path, str]:
@@ -119,8 +121,7 @@ def _ask_git(question: list[str], paths: Iterable[Path]) -> set[Path]:
             checkouts[top][real.relative_to(top).as_posix()] = path
     found = set()
     for top, names in checkouts.items():
-        # The checkout may be another user's, as in a container, so its settings must not start a program.
-        command = ["git", "-c", "safe.directory=*", "-c", "core.fsmonitor=false", *question]
+        command = [*GIT, *question]
         with suppress(FileNotFoundError):  # without Git, the other rules remain
             answer = subprocess.run(  # noqa: S603  it only asks
                 command,
@@ -132,3 +133,17 @@ def _ask_git(question: list[str], paths: Iterable[Path]) -> set[Path]:
             )
             found |= {names[name] for name in os.fsdecode(answer.stdout).split("\0") if name in names}
     return found
+
+
+def is_committed(text: str, patterns: Iterable[str]) -> bool:
+    """Return whether a line of text stands in a file of the current checkout that Git tracks."""
+    if "\n" in text or checkout_of(Path.cwd()) is None:
+        return False
+    command = [*GIT, "grep", "--cached", "-qwF", "-f", "-", "--", *(f":/{pattern}" for pattern in patterns)]
+    with suppress(FileNotFoundError):
+        # Other users could read the text among the arguments.
+        answer = subprocess.run(  # noqa: S603  it only asks
+            command, env=without_repository_variables(), input=os.fsencode(text), capture_output=True, check=False
+        )
+        return not answer.returncode
+    return False

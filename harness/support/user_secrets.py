@@ -1,11 +1,15 @@
 """Finds the user's secrets, and masks them in texts and bytes.
 
-A secret is the value of a variable or setting whose name says so, the password of a URL, a private key, or a
+A secret is the value of a variable or setting whose name says so, the password in a URL or a connection
+string, a private key, or a
 random-looking word in a private file such as `.env`. These values are none, whatever their name: one of under
 six characters, a path, and a password that everybody knows, such as `postgres`.
 
 A secret that is a plain word or a number is weak: it may also occur by chance. So it is masked only where
 it stands alone, and never in code or in the data of a history.
+
+A withheld value (`spec/withholding.py`) is masked in the same way, but never in code. One that is short, or a
+level of logging, is masked only after its name, or it would blank out a log.
 """
 
 from __future__ import annotations
@@ -14,16 +18,19 @@ import html
 import json
 import os
 import re
+from base64 import b64encode, urlsafe_b64encode
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
-from urllib.parse import quote, unquote
+from urllib.parse import quote, quote_plus, unquote
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
     from mmap import mmap
     from pathlib import Path
 
 MIN_SECRET_CHARACTERS = 6
+MIN_PART_CHARACTERS = 8
+"""A shorter part of a value, or a shorter encoded form, would match by chance."""
 MAX_FILE_BYTES = 1 << 20
 """Secrets are taken from so much of a private file."""
 WELL_KNOWN = re.compile(
@@ -34,7 +41,7 @@ WELL_KNOWN = re.compile(
 """Default passwords, switches, masks, and the variables of templates."""
 VARIABLE = re.compile(
     r"(?!.*[-_](file|path|dir|name|id|ttl|prefix|size|length|type)$)"
-    r".*(password|passwd|passphrase|secret|token|credentials?|(api|access)key|(?<![a-z])(pass|key)|_pwd)"
+    r".*(password|passwd|passphrase|secret|token|credentials?|(api|access)key|(?<![a-z])(pass|key)|_pwd|_auth$)"
     r"([-_.].*)?",
     re.IGNORECASE,
 )
@@ -50,6 +57,15 @@ PLACEHOLDER = re.compile(r"\[secret ([\w.-]+)(?: ([0-9a-f]{12}))?\]")
 _WEAK = re.compile(r"[A-Za-z]{1,15}|[\d.]+")
 _RANDOM = re.compile(r"(?=.*\d)(?=.*[A-Za-z])[\w+/=-]{16,}")
 _URL_PASSWORD = re.compile(rb"""://[^/@\s:"']*:([^/@\s"'<>]+)@""")
+_PASSWORD_FIELD = re.compile(
+    rb"""(?<![^?&;\s"'])(?:(?:ssl)?password|passwd|pwd|(?:account|sharedaccess)key)="""
+    rb"""(?:'([^'\n]+)'|\{([^}\n]+)\}|(?![/\[])([^\s&;'"<>\\`]{4,}))""",
+    re.IGNORECASE,
+)
+"""As in a connection string of libpq, ODBC or JDBC."""
+_PASSWORD_BEFORE_HOST = re.compile(rb"(?:^[\w.-]+:(\S+)@(?:tcp|unix)\(|jdbc:oracle:\w+:\w+/([^\s@]+)@)")
+"""As Go's driver for MySQL and Oracle's for Java take it."""
+_LEVEL = re.compile(r"warning|notice|verbose|critical|severe|finest|silent|emergency", re.IGNORECASE)
 _PRIVATE_KEY = re.compile(rb"-----BEGIN [A-Z ]*PRIVATE KEY-----([\w\s+/=\\:,-]{40,}?)-----END ")
 _ASSIGNMENT = re.compile(
     r"""(?:(?<![\w.-])([\w.-]+)["']?[ \t]*[=:]|(?<![\w-])--([\w-]+)(?:[ \t]|",))[ \t]*"""
@@ -72,6 +88,12 @@ class Place(NamedTuple):
     placeholder: str
 
 
+class _Form(NamedTuple):
+    placeholder: str
+    may_be_chance: bool
+    is_withheld: bool
+
+
 class Secrets:
     """Some secrets, each with its own placeholder. So texts that differ still differ once they are masked."""
 
@@ -80,29 +102,67 @@ class Secrets:
         """By secret."""
         self.masked: set[str] = set()
         """The names of the secrets that have been masked so far."""
-        self._forms: dict[bytes, str] = {}
+        self.left: set[str] = set()
+        """The names of those that still stand somewhere, because they may be there by chance."""
+        self.withheld: set[tuple[str, str]] = set()
+        """The name and the value of each setting or variable that is not known to be harmless."""
+        self.releasable: set[str] = set()
+        """The names among those that are no secret's."""
+        self._forms: dict[bytes, _Form] = {}
+        self._taken: set[str] = set()
+        self._after_name: dict[re.Pattern[bytes], str] = {}
+        self._ordinary: dict[bytes, str] = {}
+        """The values that are not masked everywhere, each with its name."""
 
     def add(self, name: str, value: str, number: str = "") -> None:
-        """Add a value that is known to be a secret, also as a URL, JSON, HTML or Markdown would escape it."""
+        """Add a value that is known to be a secret, with the forms in which programs print it."""
         if value in self.placeholders or len(value) < MIN_SECRET_CHARACTERS or WELL_KNOWN.fullmatch(value):
             return
-        in_html = html.escape(value)
-        escaped = (
-            *(quote(os.fsencode(value), ""), json.dumps(value)[1:-1], repr(value)[1:-1], in_html),
-            in_html.replace("&quot;", "&#34;").replace("&#x27;", "&#39;"),
-            re.sub(r"([\\`*_\[\]<>|~&#!])", r"\\\1", value),
-        )
-        for form in dict.fromkeys((value, *escaped)):
-            if os.fsencode(form) not in self._forms:
-                self._forms[os.fsencode(form)] = self._new_placeholder(name, number * (form == value))
-        self.placeholders[value] = self._forms[os.fsencode(value)]
+        self._add_forms(name, value, number, is_withheld=False)
+        self.placeholders[value] = self._forms[os.fsencode(value)].placeholder
+
+    def withhold(
+        self, name: str, value: str, pieces: Iterable[str], words: Iterable[str], *, is_secret: bool
+    ) -> None:
+        """Add a value of which some `pieces` are not known to be harmless, because of some of their `words`."""
+        if (name, value) in self.withheld:
+            return
+        self.withheld.add((name, value))
+        self.releasable |= set() if is_secret else {plain_name(name)}
+        for piece in pieces:
+            is_ordinary = len(piece) < MIN_SECRET_CHARACTERS or _LEVEL.fullmatch(piece)
+            if not is_ordinary:
+                self._add_forms(name, piece, "", is_withheld=True)
+            if is_ordinary or is_weak(piece):
+                self._ordinary[os.fsencode(piece)] = plain_name(name)
+                before = rf"""(?<!\w){re.escape(name)}(?:[\\"' ]|&#?\w+;)*[=:](?:[\\"' ]|&#?\w+;)*"""
+                pattern = re.compile(os.fsencode(rf"{before}({re.escape(piece)})(?!\w)"))
+                self._after_name[pattern] = f"[secret {plain_name(name)}]"
+        for word in words:  # a server may print only the token of an address
+            if len(word) >= MIN_PART_CHARACTERS and not is_weak(word):
+                self._add_forms(name, word, "", is_withheld=True)
+
+    def _add_forms(self, name: str, value: str, number: str, *, is_withheld: bool) -> None:
+        for form in dict.fromkeys((value, *_escaped(value), *_encoded(value))):
+            if (data := os.fsencode(form)) not in self._forms:
+                placeholder = self._new_placeholder(name, number * (form == value))
+                self._forms[data] = _Form(placeholder, form == value and is_weak(value), is_withheld)
+        if is_weak(value):
+            self._ordinary[os.fsencode(value)] = plain_name(name)
+
+    def note_left(self, data: bytes | mmap) -> None:
+        """Note which values still stand in data that has been masked."""
+        for value, name in self._ordinary.items():
+            if name not in self.left and next(_starts(value, data, is_alone=True), None) is not None:
+                self.left.add(name)
 
     def add_variables(self, variables: Mapping[str, object], names: re.Pattern[str] = VARIABLE) -> None:
         """Add the values of the variables whose `names` say that they are secret, and passwords of URLs."""
         for name, value in variables.items():
             if isinstance(value, str):
                 self.add_passwords_of_urls(value, name)
-                if names.fullmatch(name) and not _is_place(value):
+                self._add_passwords_of_connections(value, name)
+                if names.fullmatch(name) and not is_place(value):
                     self.add(name, value)
 
     def add_passwords_of_urls(self, text: str, name: str = "password") -> None:
@@ -110,10 +170,17 @@ class Secrets:
             self.add(name, password)
             self.add(name, unquote(password))
 
+    def _add_passwords_of_connections(self, text: str, name: str = "password") -> None:
+        for pattern in (_PASSWORD_FIELD, _PASSWORD_BEFORE_HOST):
+            for password in map(os.fsdecode, map(b"".join, pattern.findall(os.fsencode(text)))):
+                self.add(name, password)
+                self.add(name, unquote(password))
+
     def add_assigned(self, text: str) -> None:
         """Add the secrets that a command or a campaign's file gives to options, settings or URLs."""
         text = PLACEHOLDER.sub("*", text)
         self.add_passwords_of_urls(text)
+        self._add_passwords_of_connections(text)
         for name, value in _assignments(text):
             self.add_variables({name: value}, SETTING)
 
@@ -127,27 +194,34 @@ class Secrets:
                 text = stream.read(MAX_FILE_BYTES).decode()
             for name, value in _assignments(text):
                 self.add_variables({name: value})
-                if _RANDOM.fullmatch(value) and not _is_place(value):
+                if _RANDOM.fullmatch(value) and not is_place(value):
                     self.add(name, value)
             for line in filter(_RANDOM.fullmatch, text.splitlines()):
                 self.add(file.name, line)
             if not is_generated and re.fullmatch(r"[^\s=]+", text.strip()):
                 self.add(file.name, text.strip())
 
-    def find(self, data: bytes | mmap, *, is_strict: bool = False) -> list[Place]:
+    def find(self, data: bytes | mmap, *, is_strict: bool = False, is_code: bool = False) -> list[Place]:
         """Return where secrets stand, in order and without overlaps.
 
         With `is_strict`, only the secrets that can't be there by chance and have their own placeholder.
+        With `is_code` too, no withheld value.
         """
         found = [
-            Place(start, start + len(form), placeholder)
-            for form, placeholder in self._forms.items()
-            for start in _starts(form, data, is_strict=is_strict)
+            Place(start, start + len(text), form.placeholder)
+            for text, form in self._forms.items()
+            if not (is_strict and form.may_be_chance) and not (is_code and form.is_withheld)
+            for start in _starts(text, data, is_alone=form.may_be_chance)
         ]
         if not is_strict:
             for pattern, name in ((_URL_PASSWORD, "password"), (_PRIVATE_KEY, "private-key")):
                 unknown = (each for each in pattern.finditer(data) if not _is_well_known(each[1]))
                 found += [Place(*each.span(1), f"[secret {name}]") for each in unknown]
+            for each in _PASSWORD_FIELD.finditer(data):
+                if not _is_well_known(each[each.lastindex or 0]):
+                    found.append(Place(*each.span(each.lastindex or 0), "[secret password]"))
+            for pattern, placeholder in self._after_name.items():
+                found += [Place(*each.span(1), placeholder) for each in pattern.finditer(data)]
         places: list[Place] = []
         for place in sorted(found, key=lambda place: (place.start, -place.end)):
             if not places or place.start >= places[-1].end:
@@ -156,12 +230,12 @@ class Secrets:
                 places.append(place._replace(start=places[-1].end))
         return places
 
-    def mask(self, text: str, *, is_strict: bool = False) -> str:
-        """Return a text with a placeholder for each secret. `is_strict` is as for `find`."""
+    def mask(self, text: str, *, is_strict: bool = False, is_code: bool = False) -> str:
+        """Return a text with a placeholder for each secret. The options are as for `find`."""
         data = text.encode("utf-8", "surrogatepass")
         pieces = []
         end = 0
-        for place in self.find(data, is_strict=is_strict):
+        for place in self.find(data, is_strict=is_strict, is_code=is_code):
             pieces += [data[end : place.start], place.placeholder.encode()]
             end = place.end
             self.masked.add(name_in(place.placeholder))
@@ -172,7 +246,7 @@ class Secrets:
         passwords = (os.fsdecode(found) for found in _URL_PASSWORD.findall(os.fsencode(text)))
         for password in filter(self.placeholders.__contains__, passwords):
             text = text.replace(f":{password}@", self.mask(f":{password}@"))
-        return self.mask(text, is_strict=True)
+        return self.mask(text, is_strict=True, is_code=True)
 
     def overwrite(self, data: mmap) -> None:
         """Overwrite each secret in a log with stars, which keeps the offsets."""
@@ -181,12 +255,40 @@ class Secrets:
             self.masked.add(name_in(placeholder))
 
     def _new_placeholder(self, name: str, number: str) -> str:
-        name = re.sub(r"[^\w.-]", "-", name).lstrip("-")
+        name = plain_name(name)
         if number:
             return f"[secret {name} {number}]"
-        taken = set(self._forms.values())
-        names = (f"[secret {name}{f'.{count}' * (count > 1)}]" for count in range(1, len(taken) + 2))
-        return next(placeholder for placeholder in names if placeholder not in taken)
+        names = (f"[secret {name}{f'.{n}' * (n > 1)}]" for n in range(1, len(self._taken) + 2))
+        placeholder = next(placeholder for placeholder in names if placeholder not in self._taken)
+        self._taken.add(placeholder)
+        return placeholder
+
+
+def plain_name(name: str) -> str:
+    """Return a name as a placeholder can have it."""
+    return re.sub(r"[^\w.-]", "-", name).lstrip("-")
+
+
+def _escaped(value: str) -> Iterator[str]:
+    """Yield a value as a URL, JSON, Python, HTML or Markdown would escape it."""
+    data = os.fsencode(value)
+    for in_url in (quote(data, ""), quote(data), quote(data, "!*'()"), quote_plus(data)):
+        yield from (in_url, re.sub(r"%[0-9A-F]{2}", lambda code: code[0].lower(), in_url))
+    yield from (json.dumps(value)[1:-1], json.dumps(value)[1:-1].replace("/", "\\/"), repr(value)[1:-1])
+    yield (in_html := html.escape(value))
+    yield in_html.replace("&quot;", "&#34;").replace("&#x27;", "&#39;")
+    yield re.sub(r"([\\`*_\[\]<>|~&#!])", r"\\\1", value)
+
+
+def _encoded(value: str) -> Iterator[str]:
+    """Yield a value in hexadecimal, and the Base64 that only it decides, wherever in a text it begins."""
+    data = os.fsencode(value)
+    yield from (data.hex(), data.hex().upper())
+    for encode in (b64encode, urlsafe_b64encode):
+        for before in range(3):
+            text = encode(bytes(before) + data).decode()[-(-before * 4 // 3) : (before + len(data)) * 4 // 3]
+            if len(text) >= MIN_PART_CHARACTERS - 1:  # that much is left of the shortest secret
+                yield text
 
 
 def name_in(placeholder: str) -> str:
@@ -202,7 +304,7 @@ def _is_well_known(password: bytes) -> bool:
     return WELL_KNOWN.fullmatch(password.decode(errors="replace")) is not None
 
 
-def _is_place(value: str) -> bool:
+def is_place(value: str) -> bool:
     """Return whether a value only says where a secret is. A key in Base64 may begin with a slash too."""
     top = re.match(r"/[^/]+", value)
     return "://" in value or value.startswith(("./", "~/")) or bool(top and os.access(top[0], os.F_OK))
@@ -216,12 +318,11 @@ def _assignments(text: str) -> Iterator[tuple[str, str]]:
         yield from _assignments(whole) if "://" not in whole and len(whole) < 1000 else ()
 
 
-def _starts(secret: bytes, data: bytes | mmap, *, is_strict: bool) -> Iterator[int]:
-    may_be_chance = is_weak(secret.decode(errors="replace"))
-    start = -1 if may_be_chance and is_strict else data.find(secret, 0)
+def _starts(secret: bytes, data: bytes | mmap, *, is_alone: bool) -> Iterator[int]:
+    start = data.find(secret, 0)
     while start >= 0:
         end = start + len(secret)
         neighbours = data[max(start - 1, 0) : start] + data[end : end + 1]
-        if not (may_be_chance and _PART_OF_A_WORD.search(neighbours)):
+        if not (is_alone and _PART_OF_A_WORD.search(neighbours)):
             yield start
         start = data.find(secret, end)

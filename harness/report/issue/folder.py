@@ -31,7 +31,8 @@ from ...search.real.runs import write_plan
 from ...simulation.replay_file import pretty, read_replay
 from ...spec.find_code import with_copies
 from ...spec.record import RUN, RunRecord, stored_record, system_name, write_record
-from ...spec.sharing import copy_run, mask_folder, secrets_of
+from ...spec.sharing import copy_run, mask_folder, secrets_to_withhold
+from ...spec.withholding import as_text
 from ...store.directory import RunDirectory
 from ...store.findings.catalog import Finding, findings
 from ...store.findings.index import Index
@@ -56,7 +57,7 @@ from .scenario_steps import requests_of
 from .steps import forming_code
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ...spec.run_spec import RunSpec
     from ...store.withheld import Withheld
@@ -84,11 +85,11 @@ exec {command}
 """
 
 
-def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) -> Withheld:
+def write_issue(directory: RunDirectory, target: Path, kind: str | None = None, shared: Sequence[str] = ()) -> Withheld:
     """Write the report on a run's violation, and return what it withholds. A shrunk run is preferred.
 
     `kind` chooses among several violations. By default it is the one for which the run was shrunk, or else
-    the first.
+    the first. The values of the `shared` settings and variables are passed on.
 
     Raises:
         UsageError: the run has no violation, or the folder can't be written or holds other files.
@@ -117,19 +118,25 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
     system = system_name(directory, stored_record(directory))
     recurrence = list(_recurrence(directory, system, kind, record.spec))
     own_paths = OwnPaths(record, directory.path.resolve().parents[1], directory.path, target)
-    secrets = secrets_of(run.path)
+    secrets = secrets_to_withhold(run.path, shared)
+
+    def hidden(settings: Mapping[str, Any]) -> dict[str, Any]:
+        # A value that is withheld as a whole is recognised only as it stands.
+        return own_paths.hide_in_settings(settings) | {
+            name: value for name, value in settings.items() if (name, as_text(value)) in secrets.withheld
+        }
+
     with writing(target), tempfile.TemporaryDirectory() as folder:
         draft = RunDirectory(Path(folder))
         copy_run(run.path, draft.path)
         draft.write("verdict.json", kept_verdict(run))
-        settings = own_paths.hide_in_settings(concealed(record.spec.settings))
-        if settings != record.spec.settings:
-            write_record(draft, replace(record, spec=replace(record.spec, settings=settings)))
         if (draft.path / REPLAY).is_file():  # it names the way from the store to the working copy
             replayed = read_replay(run.path / REPLAY)
             case = with_copies(replayed.case.without_secrets(), record.code, CODE)
-            case = replace(case, settings=own_paths.hide_in_settings(case.settings))
+            case = replace(case, settings=hidden(case.settings))
             replace_file(draft.path / REPLAY, pretty(to_json(replace(replayed, case=case))) + "\n")
+        if (settings := hidden(concealed(record.spec.settings))) != record.spec.settings:
+            write_record(draft, replace(record, spec=replace(record.spec, settings=settings)))
         _attach_struck_folders(run, shrunk.folders, draft.path)
         # The text is made from masked files: it shortens lines, and half a secret is not recognised.
         mask = partial(mask_folder, draft.path, secrets, partial(own_paths.hide_in_file, top=draft.path))

@@ -24,7 +24,7 @@ from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from ...errors import UsageError
 from ...plugins import registry
-from ...spec.sharing import secrets_of, zipped
+from ...spec.sharing import secrets_of, secrets_to_withhold, zipped
 from ...store.directory import RunDirectory
 from ...store.findings.catalog import Finding, findings
 from ...store.findings.index import VERDICTS, Index, Query
@@ -74,10 +74,11 @@ class Page(NamedTuple):
 class Site:
     """The pages of one store. `static` means that they are exported as files, without queries.
 
-    `layout` is the template around the page of a finding.
+    `layout` is the template around the page of a finding. The values with a `shared` name are passed on.
     """
 
-    def __init__(self, store: Path, *, static: bool = False, layout: str = "site.html") -> None:
+    def __init__(self, store: Path, *, static: bool = False, layout: str = "site.html", shared: Sequence[str] = ()) -> None:
+        self._shared = shared
         self._layout = layout
         self.store = store
         self.static = static
@@ -85,7 +86,7 @@ class Site:
     @cached_property
     def secrets(self) -> Secrets:
         """What has to be masked in pages that leave the machine."""
-        return secrets_of(self.store)
+        return secrets_to_withhold(self.store, self._shared) if self.static else secrets_of(self.store)
 
     def page(self, address: str) -> Page:
         """Return the page at an address such as `/runs?system=raft`."""
@@ -204,7 +205,12 @@ class Site:
         folder = folder_in_store(self.store, finding)
         if folder is None:
             raise LookupError(f"The store has no run to go with {finding.replay}.")
-        return zipped(folder, finding.id, secrets_of(folder))
+        secrets = secrets_to_withhold(folder, self._shared)
+        archive = zipped(folder, finding.id, secrets)
+        if self.static and self._layout == "site.html":  # an export says what it lacks
+            self.secrets.masked |= secrets.masked
+            self.secrets.left |= secrets.left
+        return archive
 
     def _campaigns(self, _index: Index, _asked: object) -> str:
         return self._render("campaigns.html", "Campaigns", campaigns=campaigns(self.store))

@@ -35,7 +35,7 @@ Configuration = tuple[str, ...]
 """Sorted settings, such as ("reads=stale",). It is empty for the defaults."""
 
 MAX_SLUG_CHARACTERS = 40
-_OF_THE_SIMULATOR = ("hash_seed", "preemption", "split_reads", "time_scale")
+OF_THE_SIMULATOR = ("hash_seed", "preemption", "split_reads", "time_scale")
 
 
 def chosen_settings(system: type[System], settings: Mapping[str, Any]) -> dict[str, Any]:
@@ -48,7 +48,7 @@ def chosen_settings(system: type[System], settings: Mapping[str, Any]) -> dict[s
             return _image_name(value) != _image_name(getattr(system, "image", None))
         if name.startswith("server.") and name not in (PROGRAM, DISK):
             return False
-        if name in _OF_THE_SIMULATOR or (is_paced and name == "attempt_timeout"):
+        if name in OF_THE_SIMULATOR or (is_paced and name == "attempt_timeout"):
             return False
         if isinstance(value, str) and SETTING.fullmatch(name):
             return False
