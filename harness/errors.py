@@ -30,6 +30,14 @@ HARNESS = 70
 
 MILDEST_TO_WORST = (VALID, MISSED, UNKNOWN, INVALID, USAGE, HARNESS)
 """With several files, the worst code is returned."""
+WORD_OF_CODE = {VALID: "VALID", INVALID: "INVALID", UNKNOWN: "UNKNOWN", MISSED: "MISSED"}
+
+
+def exit_code_of(valid: object, *, has_missed_a_bound: bool = False) -> int:
+    """Return the exit code of a verdict. The word that a text or a page shows for it is derived from this."""
+    if valid is True:
+        return MISSED if has_missed_a_bound else VALID
+    return INVALID if valid is False else UNKNOWN
 
 
 NO_ROOM = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)

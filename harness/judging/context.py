@@ -6,8 +6,8 @@ of a verdict's JSON. Times are seconds since the run began.
     faults        `id` (as in faults.jsonl; null for a simulated crash point), `fault`, `nodes`, `down` (the
                   nodes that it stopped), `effect` (in words), `began`, `ended` (null: never), and any
                   links that it `cut`, each as sender and receiver
-    operations    those in the evidence: `position`, `node`, `time`, `end_time`; for a file with a layout of
-                  its own also `client` and `line`
+    operations    those in the evidence: `position`, `node`, `time`, `end_time`, and any `error`; for a file
+                  with a layout of its own also `client` and `line`
     strike        the last kill or power cut before the first violation, if any (`strikes.last_strike`)
     trial         the only trial with a fault, if the plan has trials (`trials/verdict.py`)
     notes         those in the evidence: `node`, `line`, `time`
@@ -43,6 +43,8 @@ if TYPE_CHECKING:
     from ..backends.sim.overrides import CrashPoint
     from ..faults.occurrence import FaultRecord
     from ..spec.mishaps import Mishaps
+
+MAX_ERROR_CHARACTERS = 2_000
 
 
 def context_of(
@@ -148,6 +150,8 @@ def _describe_operations(
         fields["node"] = node if isinstance(node, str) else None
         fields["time"] = _seconds(operation.time)
         fields["end_time"] = _seconds(operation.end_time)
+        if operation.error is not None:
+            fields["error"] = str(operation.error)[:MAX_ERROR_CHARACTERS]
         if operation.client is not None:
             fields["client"] = operation.client
         if operation.by_line:

@@ -65,6 +65,10 @@ CACHED = re.compile(r".+\.[a-z]+-\d+(\.opt-\d)?\.pyc")
 """Cached bytecode files, which are not read for third-party sources."""
 
 
+class NotAllowedError(UsageError):
+    """Some code would have to run that the user has not allowed."""
+
+
 class Guard:
     """Decides which of the user's code a command may load, and remembers what has been allowed.
 
@@ -121,7 +125,7 @@ class Guard:
         if not named and not beside:
             if not digests or not digests.keys() <= self._remembered:
                 whose = "is a run's copy of" if run_with_copy(file) else "holds"
-                raise UsageError(
+                raise NotAllowedError(
                     f"{file} {whose} code that you did not name on the command line, and that has changed "
                     "or was never allowed on this machine; read it, and if you trust it add "
                     f"{_option_for(root)}."
@@ -146,7 +150,7 @@ class Guard:
         if key in self._remembered:
             return
         if not self.names_system and not self._is_named(real):
-            raise UsageError(
+            raise NotAllowedError(
                 f"`{shlex.join([str(file), *arguments])}` is a program that you did not name on the command "
                 f"line, and that was never allowed on this machine; if you trust it add {_option_for(file)}."
             )
@@ -157,7 +161,7 @@ class Guard:
         new = {key: each for each in files if (key := digest(each)) not in self._remembered}
         for file in new.values():
             if not self._is_trusted(adapter.resolve()) and not self._is_named(file.resolve()):
-                raise UsageError(
+                raise NotAllowedError(
                     f"{file}, which {adapter.name} uses, has changed or was never allowed on this machine; "
                     f"read it, and if you trust it add {_option_for(adapter)}."
                 )
@@ -170,7 +174,7 @@ class Guard:
         """
         key = _sha256(repr(("build", str(adapter), command)).encode())
         if key not in self._remembered and not self._is_trusted(adapter):
-            raise UsageError(
+            raise NotAllowedError(
                 f"{adapter} builds its programs with `{command}`, which was never allowed in that folder; if "
                 f"you trust the folder add {_option_for(adapter)}."
             )

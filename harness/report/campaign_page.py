@@ -12,7 +12,10 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import quote
 
+from msgspec.structs import replace
+
 from ..store.findings.states import OPEN_STATES
+from ..store.stored_verdict import word_of
 from ..support.documents import Json, typed
 from .campaign import (
     about_undone,
@@ -25,9 +28,8 @@ from .campaign import (
     what,
     worst_first,
 )
-from .campaign_summary import CampaignSummary, SummarisedFinding
+from .campaign_summary import CampaignSummary, CountedTest, SummarisedFinding
 from .pages import render
-from .verdict import WORDS
 
 NEWS = ("new", "returned", "gone")
 
@@ -58,9 +60,9 @@ def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = Fals
         title=f"Campaign {summary.campaign}",
         started=summary.started[:16].replace("T", " "),
         took=duration(summary.seconds if summary.took is None else summary.took),
-        verdicts=worst_first(test for test in summary.tests if test.verdict),
+        verdicts=[_with_bounds(test, summary) for test in worst_first(test for test in summary.tests if test.verdict)],
         runs_in_words=runs_in_words,
-        word=WORDS[summary.valid],
+        word=word_of(summary.conclusion),
         before=before and {"name": before, "link": f"/campaign/{quote(str(before))}"},
         is_first=not before and before is not False,
         systems=summary.systems,
@@ -81,6 +83,12 @@ def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = Fals
         reason=summary.reason,
         failed=summary.failed,
     )
+
+
+def _with_bounds(test: CountedTest, summary: CampaignSummary) -> CountedTest:
+    """Return a test whose verdict is "missed" if only a bound keeps it from passing."""
+    missed = [bound.told for bound in summary.bounds if bound.state == "missed" and bound.key == test.key]
+    return replace(test, verdict="missed", reason=missed[0]) if missed and test.verdict == "valid" else test
 
 
 def _row(finding: SummarisedFinding, store: str) -> FindingRow:

@@ -17,7 +17,7 @@ from ..errors import UNKNOWN
 from ..search.extent import Reached
 from ..store.findings.nights import FAILING
 from ..store.findings.titles import capitalized, title_of
-from ..store.stored_verdict import Conclusion
+from ..store.stored_verdict import Bound, Conclusion
 from ..support.documents import Document
 from .described_finding import DescribedFinding
 from .text import printable
@@ -120,6 +120,8 @@ class JudgedBound(Document, frozen=True, kw_only=True):
     """
 
     test: str
+    key: str = ""
+    """The `key` of that test."""
     bound: str
     state: str
     told: str
@@ -233,7 +235,8 @@ class CampaignSummary(Document, frozen=True, kw_only=True):
     @property
     def conclusion(self) -> Conclusion:
         """The verdict with its reason."""
-        return Conclusion(valid=self.valid, reason=self.reason)
+        bounds = tuple(Bound(requirement=each.bound, held=each.state != "missed") for each in self.bounds)
+        return Conclusion(valid=self.valid, reason=self.reason, requirements=bounds)
 
 
 class PlannedTest(DescribedTest, frozen=True, kw_only=True):

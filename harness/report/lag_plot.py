@@ -63,7 +63,7 @@ def draw_lags(measurement: object, faults: Sequence[FaultSpan]) -> str:
     if bound:
         parts += [line(LEFT, y(bound), WIDTH - RIGHT, y(bound), class_="edge against", title="the bound")]
     for time, lag in staleness.lags:
-        class_ = "point bad" if lag > bound else "point"
+        class_ = "point" + " bad" * (lag > bound) + " worst" * (lag == worst)
         told = f"{_in_words(lag)} at {time:.3f} s"
         parts += [element("circle", cx=x(time), cy=y(lag), r=2.2, class_=class_, title=told)]
     return figure(parts, WIDTH, HEIGHT, "lags", f"The lag of reads over time, at most {_in_words(worst)}")

@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
+from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID, WORD_OF_CODE
 from .text import GAP, plural, printable, render_table, terminal_width, wrap
 from .verdict import WORDS, coloured
 
@@ -51,7 +51,7 @@ class Summary:
         self.documents.append(verdict.to_json())
         self.codes.append(code)
         self._files.append(file)
-        word = "ERROR" if code == USAGE else WORDS[verdict.valid]
+        word = "ERROR" if code == USAGE else WORD_OF_CODE.get(code, "UNKNOWN")
         about = f"{verdict.model or 'run'}, {plural(verdict.operations, 'operation')}"
         told = about if code == VALID else verdict.reason.removeprefix(f"{file}: ")
         text = f"{word:<{WORD_COLUMNS}}{printable(file)}: {printable(told)}"

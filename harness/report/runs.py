@@ -8,6 +8,7 @@ from .junit import JunitCase, Suite, render_suites
 from .measurements import measured_rows
 from .text import as_json, plural, printable, shorten, terminal_width, wrap
 from .verdict import WORDS, joined, legend
+from ..store.stored_verdict import word_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -103,7 +104,7 @@ def describe(record: Mapping[str, Any], verdict: StoredVerdict) -> dict[str, Any
         "splitbrain": record.get("splitbrain"),
         "python": record.get("python"),
         "platform": record.get("platform"),
-        "verdict": WORDS[verdict.valid].lower(),
+        "verdict": word_of(verdict).lower(),
         "reason": verdict.reason,
         "violations": sorted({each.kind for each in verdict.violations}),
         "failed sanity checks": [check.gate for check in verdict.gates if not check.held],

@@ -12,6 +12,7 @@ from ..sql.witnesses import read_witness
 from .pages import render
 from .text import GAP, plural, terminal_width, wrap
 from .verdict import WORDS, headline, joined
+from ..store.stored_verdict import word_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -128,7 +129,7 @@ def render_survey_page(survey: Survey) -> str:
     verdict, where = survey.verdict, survey.where
     return render(
         "sql_table.html",
-        word=WORDS[verdict.valid],
+        word=word_of(verdict),
         reason=verdict.reason,
         where=where,
         columns=[
@@ -163,7 +164,7 @@ def render_witness_page(directory: RunDirectory, verdict: StoredVerdict) -> str:
     record = read_witness(directory)
     return render(
         "sql_witness.html",
-        word=WORDS[verdict.valid],
+        word=word_of(verdict),
         reason=verdict.reason,
         where=record.spec,
         script=record.script,

@@ -38,6 +38,8 @@ class ShownOperation(Document, frozen=True, kw_only=True):
     """The size of a set of which `result` has only some elements."""
     says: str | None = None
     """Why the checker cites it."""
+    error: object = None
+    """What the server or its client library said, if the operation failed or its outcome is unknown."""
     node: str | None = None
     time: float | None = None
     end_time: float | None = None

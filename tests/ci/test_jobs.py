@@ -45,15 +45,15 @@ def test_what_a_github_job_runs_works_and_leaves_what_it_keeps(tmp_path, monkeyp
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}:/usr/bin:/bin")
     assert main(["ci", "github", "kv", *INSTALL]) == 0
     job = (tmp_path / ".github/workflows/splitbrain.yml").read_text()
-    commands = re.findall(r"^ +(?:run: )?(splitbrain .+)$", job, re.MULTILINE)
+    commands = re.findall(r"^ +(?:run: )?(splitbrain (?!runs restore).+)$", job, re.MULTILINE)
     assert [command.split()[1] for command in commands] == ["run", "explore", "runs", "runs", "serve"]
     for command in commands:
         done = subprocess.run(command, shell=True, capture_output=True, text=True, check=False)
         # A search of some seconds may be too short to prove anything, and a busy machine keeps a run from it.
         assert done.returncode in ((0, 2) if command.split()[1] in ("run", "explore") else (0,)), done.stderr
-    packed = subprocess.run(re.search(r"tar -c.*", job)[0].split(), capture_output=True, check=True)
+    packed = subprocess.run(re.search(r"tar -c.*", job)[0], shell=True, capture_output=True, check=True)
     assert packed.stderr == b""  # it warns of each path that is missing
-    assert (tmp_path / re.findall(r"path: (\S+)", job)[-1]).is_file()
+    assert (tmp_path / re.findall(r"path: (\S+)", job)[-2]).is_file()
 
 
 @pytest.mark.parametrize("provider", ["github", "gitlab", "container"])
@@ -189,7 +189,7 @@ def test_a_path_reaches_the_command_as_it_is_and_is_no_expression(written, tmp_p
     (tmp_path / name).mkdir()
     shutil.copy(tmp_path / "binary", tmp_path / name)
     text = written(service, f"{tmp_path}/{name}/binary", "--install", f"./{name}").out
-    ours = r"\$\{\{ (!cancelled|always|github\.|env\.STORE_KEY).*? \}\}"
+    ours = r"\$\{\{ (!cancelled|always|github\.|env\.STORE_KEY|vars\.).*? \}\}"
     assert not re.search(r"\$\{\{|\$\[\[", re.sub(ours, "", text))
     pip, run, *_ = calls_of(commands_of(service, text))
     assert (pip[-1], run[:3]) == (f"./{name}", ["splitbrain", "run", f"./{name}/binary"])
@@ -383,7 +383,7 @@ def test_a_job_has_the_python_of_its_user(written, service):
 
 
 @pytest.mark.parametrize(
-    ("service", "line"), [("github", "retention-days: 7"), ("gitlab", "expire_in: 7 days")]
+    ("service", "line"), [("github", "retention-days: 7"), ("github", "retention-days: 30"), ("gitlab", "expire_in: 30 days")]
 )
 def test_artifacts_expire(written, service, line):
     assert line in written(service, "raft").out

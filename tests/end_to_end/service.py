@@ -13,7 +13,7 @@ from string import Template
 
 import yaml
 
-from tests.ci.service_api import TOKEN, serving
+from tests.ci.service_api import TOKEN, Night, serving
 from tests.end_to_end.desk import Desk
 
 GIT = "git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false"
@@ -34,8 +34,7 @@ class Service:
     folder: Path
     jobs: int = 0
     caches: dict = field(default_factory=dict)
-    artifacts: list = field(default_factory=list)
-    """The event of each job, and its zip file unless that has expired."""
+    nights: list = field(default_factory=list)
 
     def __post_init__(self):
         self.repository = Desk(self.folder / "repository", self.folder / "home")
@@ -45,26 +44,30 @@ class Service:
         assert done.returncode == 0, done.stdout
         return self.repository.shell("git rev-parse --short=12 HEAD").stdout.strip()
 
-    def run(self, event, *, failed_downloads=0, is_cache_down=False):
+    def run(self, event, *, failed_downloads=0, is_cache_down=False, saves=True):
         """Run the repository's one job, for a `push` or on its `schedule`. The cache may fail at first."""
         self.jobs += 1
         self.failed_downloads = failed_downloads
         self.is_cache_down = is_cache_down
+        self.saves = saves
         self.context = {}
+        self.nights.append(night := Night(9000 + self.jobs, event))
         place = self.folder / f"job-{self.jobs}"
         desk = Desk(place / "checkout", place / "home")
         assert desk.shell(f"git clone -q --depth 1 file://{self.repository.folder} .").returncode == 0
         (file,) = (*desk.folder.glob(".github/workflows/*.yml"), *desk.folder.glob(".gitlab-ci.yml"))
         carry_out = self._gitlab if file.name == ".gitlab-ci.yml" else self._github
-        with serving(carry_out.__name__.lstrip("_"), self.artifacts) as self.api:
-            is_green, log, kept = carry_out(desk, yaml.safe_load(file.read_text()), event)
-        for name in kept:
-            assert (desk.folder / name).exists(), log
-            _copy(desk.folder / name, place / "kept" / name)
-        # GitHub's zip file has copies in place of links, and no permissions.
-        shutil.unpack_archive(shutil.make_archive(place / "kept", "zip", place / "kept"), place / "artifact")
-        self.artifacts.append((event, place / "kept.zip"))
-        for archive in (place / "artifact").glob("*.tar.gz"):
+        with serving(carry_out.__name__.lstrip("_"), self.nights) as self.api:
+            is_green, log, uploads = carry_out(desk, yaml.safe_load(file.read_text()), event)
+        night.conclusion = "success" if is_green else "failure"
+        for artifact, kept in uploads.items():
+            for name in kept:
+                assert (desk.folder / name).exists(), log
+                _copy(desk.folder / name, place / artifact / name)
+            # GitHub's zip file has copies in place of links, and no permissions.
+            night.artifacts[artifact] = Path(shutil.make_archive(place / artifact, "zip", place / artifact))
+        shutil.unpack_archive(night.artifacts["splitbrain"], place / "artifact")
+        for archive in (place / "artifact").glob("*-results.tar.gz"):
             assert desk.shell(f"tar -xf '{archive}' -C '{archive.parent}'").returncode == 0
         shutil.rmtree(desk.folder)
         return Job(is_green, log, place / "artifact")
@@ -73,7 +76,7 @@ class Service:
         (job,) = workflow["jobs"].values()
         is_green = True
         log = ""
-        kept = []
+        uploads = {}
         variables = {name: self._evaluate(value, event) for name, value in job.get("env", {}).items()}
         (added := desk.folder.with_name("variables")).touch()
         for step in job["steps"]:
@@ -92,7 +95,7 @@ class Service:
                 if key not in self.caches:  # GitHub replaces no entry
                     self._save(key, desk.folder / given["path"])
             elif action == "actions/upload-artifact":
-                kept = given["path"].split()
+                kept = uploads[given["name"]] = given["path"].split()
                 assert all((desk.folder / name).is_file() for name in kept), (
                     "GitHub rejects some names in folders"
                 )
@@ -103,7 +106,7 @@ class Service:
                 self.context |= {f"env.{name}": value for name, value in variables.items()}
                 is_green = is_green and not done.returncode
                 log = log + done.stdout
-        return is_green, log, kept
+        return is_green, log, uploads
 
     def _evaluate(self, text, event):
         before, *rest = text.split("${{")
@@ -112,7 +115,7 @@ class Service:
 
     def _value(self, expression, event):
         expression = re.sub(
-            r"\b(env|steps)\.[\w.-]+", lambda name: repr(self.context.get(name[0], "")), expression
+            r"\b(env|steps|vars)\.[\w.-]+", lambda name: repr(self.context.get(name[0], "")), expression
         )
         for theirs, ours in IN_PYTHON.items():
             expression = expression.replace(theirs, ours)
@@ -134,11 +137,14 @@ class Service:
         for cache in job["cache"]:
             self._restore(self._newest([fill(cache["key"])]), desk.folder / cache["paths"][0])
         done = desk.shell("\n".join(job["script"][1:]), CI_PIPELINE_SOURCE=event, **self.api, **variables)
+        after = desk.shell("\n".join(job["after_script"]), CI_PIPELINE_SOURCE=event)
+        assert after.returncode == 0, after.stdout
         for cache in job["cache"]:
             if fill(cache["policy"]) != "pull" and (cache["when"] == "always" or not done.returncode):
                 self._save(fill(cache["key"]), desk.folder / cache["paths"][0])
         artifacts = job["artifacts"]
-        return not done.returncode, done.stdout, [*artifacts["paths"], artifacts["reports"]["junit"]]
+        paths = [path for path in artifacts["paths"] if (desk.folder / path).exists()]
+        return not done.returncode, done.stdout, {"splitbrain": [*paths, artifacts["reports"]["junit"]]}
 
     def _newest(self, prefixes):
         keys = (key for prefix in prefixes for key in reversed(self.caches) if key.startswith(prefix))
@@ -150,7 +156,8 @@ class Service:
             subprocess.run(["cp", "-aT", "--remove-destination", self.caches[key], path], check=True)
 
     def _save(self, key, path):
-        self.caches[key] = shutil.copytree(path, self.folder / f"cache-{self.jobs}-{key}", symlinks=True)
+        if self.saves:
+            self.caches[key] = shutil.copytree(path, self.folder / f"cache-{self.jobs}-{key}", symlinks=True)
 
 
 def rule_that_applies(job, variables):

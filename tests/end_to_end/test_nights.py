@@ -135,7 +135,7 @@ def test_a_finding_is_new_still_failing_gone_and_returned(nights):
     ("provider", "trouble", "has_expired", "told"),
     [
         ("github", {"is_cache_down": True}, False, "was restored from the artifact"),
-        ("github", {"failed_downloads": 1}, True, "No artifact of theirs is left"),
+        ("github", {"failed_downloads": 1}, True, "neither the cache nor an artifact"),
         ("gitlab", {"failed_downloads": 1}, True, "still failing"),
         ("gitlab", {"is_cache_down": True}, False, "was restored from the artifact"),
     ],
@@ -151,7 +151,7 @@ def test_a_night_without_its_cache_says_so_and_the_next_still_has_the_findings(
     service.commit()
     assert "the first night" in service.run("schedule").log
     if has_expired:
-        service.artifacts[0] = ("schedule", None)
+        service.nights[0].artifacts = dict.fromkeys(service.nights[0].artifacts)
     plan.write_text(plan.read_text() + 'faults = "none"\n')  # now only the replay shows the bug
     service.commit()
     troubled = service.run("schedule", **trouble)
@@ -159,6 +159,22 @@ def test_a_night_without_its_cache_says_so_and_the_next_still_has_the_findings(
     assert has_expired or "still failing" in troubled.log
     after = service.run("schedule")
     assert (after.is_green, "still failing" in after.log, "first night" in after.log) == (False, True, False)
+
+
+@pytest.mark.slow
+def test_a_finding_outlasts_a_cache_that_was_not_saved_and_a_pause_of_weeks(tmp_path):
+    service = Service(tmp_path)
+    system = write_system(service.repository.folder, "package", NODE)
+    plan = service.repository.folder / "night.toml"
+    plan.write_text(f'runs = 1\nseed = 0\nshrink = 0\n[[tests]]\nsystem = "{system}"\n')
+    service.repository.type("ci", "github", "night.toml", *INSTALL, "--allow", ".", "--", "--jobs", 1)
+    service.commit()
+    service.run("schedule", saves=False)
+    service.nights[0].artifacts["splitbrain"] = None
+    plan.write_text(plan.read_text() + 'faults = "none"\n')  # now only the replay shows the bug
+    service.commit()
+    after = service.run("schedule")
+    assert (after.is_green, "still failing" in after.log) == (False, True), after.log
 
 
 @pytest.mark.slow

@@ -6,6 +6,7 @@ import json
 import networkx as nx
 import pytest
 
+from splitbrain.checkers.budget import Budget
 from splitbrain.main import main
 from splitbrain.report.story.build import tell
 from splitbrain.report.story.rows import Row
@@ -136,7 +137,7 @@ def test_every_separate_cycle_is_explained(tmp_path, explain, monkeypatch):
         )
         events += [one[0], *other, one[1]]
     assert explain(written(tmp_path / "h.edn", events)).count("depend on each other in a cycle") == 3
-    monkeypatch.setattr("splitbrain.report.witness.further.MAX_ROUNDS", 1)
+    monkeypatch.setattr("splitbrain.report.witness.further.Budget", lambda _seconds: Budget(0))
     assert "may have more anomalies" in explain(tmp_path / "h.edn")
 
 

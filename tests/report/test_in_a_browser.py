@@ -29,6 +29,7 @@ pytestmark = [
     pytest.mark.timeout(300),  # the first test waits for the run that all of them look at
 ]
 
+FAILURES = Path(__file__).parents[2] / "histories/recorded/failures"
 RECORD_CANVAS_LABELS = """
 const pen = CanvasRenderingContext2D.prototype, {fillText, clearRect} = pen;
 pen.clearRect = function (...area) {
@@ -634,3 +635,52 @@ def test_a_recorded_failure_draws_all_that_it_counts_and_shows_the_wrong_answer(
     buttons = page.locator("#spots button").all_inner_texts()
     assert len(set(buttons)) == len(buttons)
     assert page.evaluate("() => document.documentElement.scrollWidth") <= width
+
+
+RING = """section => {
+  const ring = section.querySelector(".ring"), picture = ring.querySelector("svg");
+  const place = (element) => element.getBoundingClientRect().toJSON();
+  const stepAt = (point) => [...picture.querySelectorAll(".transaction .bar")].filter((bar) => {
+    const box = bar.getBBox();
+    return box.y <= point.y && point.y <= box.y + box.height;
+  }).map((bar) => [bar.parentElement.querySelector(".title").textContent, bar.nextSibling.textContent])[0];
+  return {
+    name: place(ring.querySelector("h3")), picture: place(picture),
+    boxes: picture.querySelectorAll(".transaction").length,
+    labels: [...picture.querySelectorAll(".edge-number")].map(place),
+    arrows: [...picture.querySelectorAll("path.edge")].map((path) => ({
+      sentence: path.parentElement.querySelector("title").textContent,
+      kind: path.parentElement.querySelector(".edge-number").textContent,
+      ends: [0, path.getTotalLength()].map((length) => stepAt(path.getPointAtLength(length))),
+    })),
+  };
+}"""
+
+
+@pytest.mark.parametrize("width", [390, 1280])
+@pytest.mark.parametrize("failure", sorted(FAILURES.iterdir()), ids=lambda path: path.name)
+def test_each_recorded_failure_opens_in_view_with_arrows_at_the_named_steps(visit, tmp_path, failure, width):
+    copy = (shutil.copytree if failure.is_dir() else shutil.copy)(failure, tmp_path / failure.name)
+    assert main(["report", str(copy)]) == 0
+    page = visit(next(tmp_path.rglob("*report.html")).as_uri())
+    page.set_viewport_size({"width": width, "height": 900})
+    page.evaluate("document.querySelectorAll('details.further').forEach((fold) => { fold.open = true; })")
+    assert page.evaluate("document.documentElement.scrollWidth") <= width
+    rings = [each.evaluate(RING) for each in page.locator(".witness:has(.ring path.edge)").all()]
+    assert rings or failure.is_dir()
+    for ring in rings:
+        picture = ring["picture"]
+        assert 0 <= picture["top"] - ring["name"]["bottom"] < 20
+        assert picture["bottom"] - ring["name"]["top"] < 900
+        assert all(0 <= part["left"] and part["right"] <= width for part in (picture, *ring["labels"]))
+        assert ring["boxes"] <= len(ring["arrows"]) + 1
+        for arrow in ring["arrows"]:
+            if arrow["kind"] not in ("ww", "wr", "rw"):
+                continue
+            assert all(arrow["ends"]), arrow
+            steps = {title.split()[1]: step for title, step in arrow["ends"]}
+            named = re.findall(r"transaction (\d+) appended (\S+) to (\w+)", arrow["sentence"])
+            for position, value, key in named:
+                assert steps.get(position, f"append {key} {value}") == f"append {key} {value}", arrow
+    if rings:
+        assert collisions(page, ".ring svg") == []

@@ -6,12 +6,12 @@ import heapq
 import json
 import os
 import shutil
-import time
 from functools import partial
 from http import HTTPStatus
 from http.client import HTTPException, IncompleteRead
 from io import BytesIO
 from itertools import count
+from time import sleep, time
 from typing import IO, TYPE_CHECKING, Any, NamedTuple
 from urllib.error import HTTPError
 from urllib.parse import urlencode
@@ -89,7 +89,7 @@ class Api(NamedTuple):
             pause = next(pauses, None)
             if pause is None or wait > LONGEST_PAUSE:
                 raise ServiceError(f"The service did not answer ({trouble}). The next night asks again.")
-            time.sleep(max(pause, wait))
+            sleep(max(pause, wait))
 
     def get(self, path: str) -> Any:
         self.download(path, answer := BytesIO())
@@ -122,7 +122,7 @@ def _seconds_to_wait(refusal: HTTPError) -> float | None:
     if (after := headers.get("Retry-After", "")).isdecimal():
         return int(after)
     if headers.get("X-RateLimit-Remaining") == "0" and (reset := headers.get("X-RateLimit-Reset")):
-        return int(reset) - time.time()
+        return int(reset) - time()
     is_passing = refusal.code in (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
     return 0 if is_passing or refusal.code >= HTTPStatus.INTERNAL_SERVER_ERROR else None
 

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from splitbrain.checkers.result import Valid
 
-from ...errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
+from ...errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID, exit_code_of
 from ...store.run_journals import RunResult
 from ...store.stored_verdict import Conclusion, StoredVerdict
 from ...support.documents import typed
@@ -62,11 +62,9 @@ class Summary(Struct, frozen=True, kw_only=True):
     @property
     def exit_code(self) -> int:
         """The exit code of a command that ends with this verdict."""
-        if self.valid is False:
-            return INVALID
-        if self.valid is True:
-            return MISSED if self.has_missed_a_bound else VALID
-        return HARNESS if self.has_harness_error else USAGE if self.has_usage_error else UNKNOWN
+        if self.valid == "unknown" and (self.has_harness_error or self.has_usage_error):
+            return HARNESS if self.has_harness_error else USAGE
+        return exit_code_of(self.valid, has_missed_a_bound=self.has_missed_a_bound)
 
     def stated(self, kind: type[Stated], remark: str = "", /, **fields: Any) -> Stated:
         """Return a command's result, with this verdict and some `fields`. `remark` follows the reason."""

@@ -54,6 +54,7 @@ from .commands import replaced, replay_command, run_command
 from .markdown import Material, render_issue
 from .own_paths import OwnPaths
 from .scenario_steps import requests_of
+from .starts import PLACE
 from .steps import forming_code
 
 if TYPE_CHECKING:
@@ -70,8 +71,6 @@ ADAPTER = "adapter"
 SEEN_ONCE = "The failure was seen in one run, and how often it recurs has not been measured."
 WORK, HERE = "@WORK@", "@HERE@"
 """These stand for the folder that a start script makes, and for the one that it is in."""
-FROM_DATA_FOLDER = {WORK: "..", f"{HERE}/..": "../.."}
-"""How the text of a report shows those paths. A node's commands run in its data folder."""
 SCRIPT = """\
 #!/bin/sh
 # Starts {node} on a copy of its data folder as the strike left it, at {address}:{port}.
@@ -161,7 +160,9 @@ def _material(
     attached = dict(_attach(record, run.path))
     struck = [node for node in shrunk.folders if node in starts and (run.path / node / DATA).is_file()]
     for node in struck:
-        _write_script(node, starts[node], run.path / node, has_peers=len(starts) > 1)
+        alone = _on_loopback(starts[node], starts)
+        starts[node]["address_alone"] = alone["address"]
+        _write_script(node, alone, run.path / node, has_peers=len(starts) > 1)
         attached[f"{node}/"] = "its data folder after the fault, and a script that starts it"
     logs = _logs_of_trial(run, record, verdict)
     return Material(
@@ -293,38 +294,54 @@ def _finding_of(run: Path, system: str) -> Finding | None:
 
 
 def _starts(run: RunDirectory, record: RunRecord) -> dict[str, dict[str, Any]]:
-    """Return each node's start command and files, rewritten so that they work on any machine.
+    """Return each node's start command and files, with paths that work on any machine.
 
-    Addresses become loopback addresses. The node's folder and the paths of the adapter's files become the
-    placeholders `WORK` and `HERE`, which the start script fills in.
+    The node's folder and the adapter's files get the placeholders `WORK` and `HERE`. The text of the report
+    shows them as paths below `PLACE`. Addresses stay as they are, since a file may spell them in any way.
     """
     if COMPOSE in record.spec.settings:  # the project's own files say that
         return {}
     nodes = sorted(path.parent.name for path in run.nodes.glob(f"*/{START}"))
     starts = {node: run.read(f"nodes/{node}/{START}") for node in nodes}
-    paths = {str(PurePosixPath(start["folder"]).parent): WORK for start in starts.values()}
-    paths |= {file.original: f"{HERE}/../{CODE}/{file.path}" for file in record.code}
-    # A node has one address in the commands of all, or they would not find each other.
-    addresses = dict.fromkeys(start["address"] for start in starts.values())
-    renamed = paths | {address: f"127.0.0.{number}" for number, address in enumerate(addresses, 1)}
+    addresses = [start["address"] for start in starts.values()]
+    code = {file.original: f"{HERE}/../{CODE}/{file.path}" for file in record.code}
+    # A folder that is named after its address lets one node's command stand for the others'.
+    places = {
+        node: f"{PLACE}/{start['address'] if addresses.count(start['address']) == 1 else node}"
+        for node, start in starts.items()
+    }
+    folders = {node: str(PurePosixPath(start["folder"]).parent) for node, start in starts.items()}
+    of_peers = {folders[node]: places[node] for node in nodes}
     portable = {}
-    for node, start in starts.items():
-        portable[node] = portable_start = json.loads(replaced(json.dumps(start, ensure_ascii=False), renamed))
-        if "command" in portable_start:
-            variables = [f"{name}={value}" for name, value in portable_start["environment"].items()]
-            portable_start["words"] = [
-                *(["env", *variables] if variables else []),
-                *portable_start["command"],
-            ]
-            portable_start["shown_files"] = {
-                path.removeprefix(f"{WORK}/"): replaced(content, FROM_DATA_FOLDER)
-                for path, content in portable_start["files"].items()
-            }
-            *portable_start["prepared"], portable_start["shown"] = (
-                replaced(shlex.join(words), FROM_DATA_FOLDER)
-                for words in (*portable_start.get("prepare", ()), portable_start["words"])
-            )
+    for node, original in starts.items():
+        paths = of_peers | code | {folders[node]: WORK}
+        portable[node] = start = json.loads(replaced(json.dumps(original, ensure_ascii=False), paths))
+        if "command" not in start:
+            continue
+        shown = partial(replaced, names={WORK: places[node], f"{HERE}/..": PLACE})
+        variables = [f"{name}={value}" for name, value in start["environment"].items()]
+        environment = ["env", *variables] if variables else []
+        start["words"] = [*environment, *start["command"]]
+        start["place"] = places[node]
+        start["uses_code"] = HERE in json.dumps(start)
+        start["shown_files"] = {shown(path): shown(content) for path, content in start["files"].items()}
+        commands = [*([*environment, *words] for words in start.get("prepare", ())), start["words"]]
+        *start["prepared"], start["shown"] = (
+            f"(cd {places[node]}/data && {shown(shlex.join(words))})" for words in commands
+        )
+        start["shown"] += " &"
     return portable
+
+
+def _on_loopback(start: Mapping[str, Any], starts: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
+    """Return a node's start with loopback addresses, also where a file has commas or dashes in them."""
+    addresses = dict.fromkeys(each["address"] for each in starts.values())
+    renamed = {
+        address.replace(".", mark): f"127.0.0.{number}".replace(".", mark)
+        for number, address in enumerate(addresses, 1)
+        for mark in (".", ",", ", ", "-", "_")
+    }
+    return dict(json.loads(replaced(json.dumps(start, ensure_ascii=False), renamed)))
 
 
 def _attach_struck_folders(run: RunDirectory, folders: Mapping[str, TellingFolder], target: Path) -> None:

@@ -33,7 +33,7 @@ from ..text import clock, plural, shorten
 from ..witness.view import WitnessEvent, WitnessView, witness_of
 from .escaping import block, code, code_in_table, text, text_in_table
 from .scenario_steps import ScenarioSteps
-from .starts import distinct_parts
+from .starts import PLACE, distinct_parts
 from .steps import fault_steps, trial_steps
 
 if TYPE_CHECKING:
@@ -50,6 +50,7 @@ MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12
 MAX_FAULTS_IN_TITLE = 2
 WIDTH = 110
+OWN_NETWORK = "unshare --map-current-user --net --keep-caps"
 SYMPTOMS = {
     "LIVE": "never serves again",
     "UNREADABLE": "a key can't be read any more",
@@ -261,10 +262,7 @@ def _describe_starts(material: Material) -> Iterator[str]:
     """Say how each server is prepared and started, and with which files."""
     shown = distinct_parts(material.record.spec.names, material.starts)
     if shown:
-        yield (
-            "Give each node a new folder beside this report, with the folders `home` and `data` in it. Its "
-            "commands run in `data`."
-        )
+        yield from _describe_place(material.starts)
     for part in shown:
         node = text(part.node)
         if part.what == "prepared":
@@ -278,6 +276,23 @@ def _describe_starts(material: Material) -> Iterator[str]:
             own = "its own address" if len(part.alike) == 1 else "their own addresses"
             difference = f", with {own} in place of {part.address}" if part.has_address else ""
             yield text(f"The same goes for {listed(part.alike)}{difference}.")
+
+
+def _describe_place(starts: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
+    """Say how to give the nodes the addresses and the folders that their commands and files name."""
+    nodes = [start for start in starts.values() if "command" in start]
+    addresses = dict.fromkeys(start["address"] for start in nodes if not start["address"].startswith("127."))
+    folders = dict.fromkeys(f"{start['place']}/{name}" for start in nodes for name in ("home", "data"))
+    lines = [f"mkdir {PLACE} && mkdir -p {' '.join(folders)}"]
+    if any(start["uses_code"] for start in nodes):
+        lines.append(f"cp -r code {PLACE}")
+    if addresses:
+        yield (
+            "The nodes keep the addresses that they had in the test. This opens a shell with a network of its "
+            f"own, in which to run all commands below, and the clients:\n\n{block([OWN_NETWORK])}"
+        )
+        lines += ["ip link set lo up", *(f"ip address add {address} dev lo" for address in addresses)]
+    yield f"In the folder of this report, set the nodes up with:\n\n{block(lines)}"
 
 
 def _describe_expected(material: Material) -> Iterator[str]:
@@ -348,6 +363,9 @@ def _describe_answer(event: WitnessEvent) -> str:
     was_answered = event.complete is not None and not event.failed
     if was_answered and event.end_time:
         return clock(event.end_time)
+    if event.error:
+        when = f"{clock(event.end_time)}, " if event.end_time else ""
+        return f"{when}{'failed' if event.failed else 'outcome unknown'}: {code_in_table(event.error)}"
     return "failed or timed out"
 
 
@@ -472,7 +490,7 @@ def _folder_steps(material: Material, node: str) -> Iterator[str]:
     yield (
         f"**Without any test tool or timing:** {code(f'{node}/data.tar.gz')} is the data folder of "
         f"{text(node)} exactly as its last crash left it. This starts the server on a copy of it, on "
-        f"{start['address']}, port {start['port']}:\n\n" + block([f"sh {node}/start.sh"])
+        f"{start['address_alone']}, port {start['port']}:\n\n" + block([f"sh {node}/start.sh"])
     )
     if request := material.shrunk.folders[node].request:
         asked = code(parts.call_in_words(TrialCall(*request)))

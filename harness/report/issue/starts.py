@@ -14,6 +14,9 @@ from .commands import replaced
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+PLACE = "/tmp/cluster"  # noqa: S108  the reader makes it, and `mkdir` refuses one that exists
+"""The folder for the nodes in a report's steps. It is absolute, since a server may change its folder."""
+
 
 @dataclass
 class StartPart:

@@ -280,7 +280,8 @@ def _faults_of_outage(context: Context, began: float, ended: float) -> list[Faul
 
 
 def _fault_rows(faults: Sequence[FaultWindow], last: float) -> Iterator[Row]:
-    for fault in faults:
+    # Rows of one instant keep this order, so a fault ends before the next begins.
+    for fault in sorted(faults, key=attrgetter("began")):
         if fault.is_step:
             yield Row(fault.began, "", fault.lasting, "fault")
             continue
@@ -356,12 +357,12 @@ def _choose_events(witness: WitnessView, moment: float) -> list[WitnessEvent]:
 
 def _describe_answer(operation: WitnessEvent) -> str:
     if operation.complete is None:
-        outcome = "gets no answer"
+        outcome = "gets an error" if operation.error else "gets no answer"
     elif operation.failed:
         outcome = "is refused"
     else:
         outcome = "gets ok"
-    answer = f"{operation.by} {outcome}: {operation.label}"
+    answer = f"{operation.by} {outcome}: {operation.told}"
     remark = "no order explains this" if operation.blamed else operation.says
     return f"{answer} ({remark})" if remark else answer
 

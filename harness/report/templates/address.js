@@ -32,6 +32,7 @@ function openAddress(event) {
   says.textContent = "";
   focusOn(view.has("position") ? indexOf(Number(view.get("position"))) : -1);
   lookAt(low, high);
+  if (focused < 0 && time) { pointAt(timeAt((low + high) / 2)); }
   find("history").scrollIntoView();
 }
 

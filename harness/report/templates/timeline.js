@@ -250,7 +250,7 @@ function bar(pen, x, i) {
   if (!role && fitsBeside && tall >= 12 && wide > 3) {
     pen.fillStyle = colours.soft;
     pen.fillText(label(i), beside, y + tall / 2 + 0.5);
-  } else if (room >= (role ? Math.min(label(i).length, 18) : 1) && tall >= 12) {
+  } else if (room >= (role === "stuck" ? Math.min(label(i).length, 40) : role ? Math.min(label(i).length, 18) : 1) && tall >= 12) {
     // In a narrow bar the value says more than the function, so that shrinks to its initial.
     const words = label(i).length <= room ? label(i) : label(i).replace(/^(\S)\S* /, "$1 ");
     pen.fillStyle = role ? colours[role + "-ink"] : !ours(i) ? colours.soft : colours["bar-ink"];
@@ -261,11 +261,14 @@ function bar(pen, x, i) {
     }
   } else if (role && tall >= 12) {
     // A marked operation always has its label: beside the bar, if that is too small.
+    // On a narrow screen it may have room only before the bar.
+    const length = label(i).length * CHARACTER_WIDTH + 5, edge = bars.clientWidth;
+    const start = beside + length <= edge || left > edge ? beside : Math.max(GUTTER + 2, left - length);
     pen.globalAlpha = 0.85;
     pen.fillStyle = colours.panel;
-    pen.fillRect(beside - 2, y, label(i).length * CHARACTER_WIDTH + 5, tall);
+    pen.fillRect(start - 2, y, length, tall);
     pen.globalAlpha = 1;
-    pen.fillStyle = colours.ink; pen.fillText(label(i), beside, y + tall / 2 + 0.5);
+    pen.fillStyle = colours.ink; pen.fillText(label(i), start, y + tall / 2 + 0.5);
   }
 }
 // The certificate has only an order for each key. An operation's point is put halfway between the earliest and the

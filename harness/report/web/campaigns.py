@@ -3,67 +3,89 @@
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
+
+from msgspec.structs import replace
 
 from ...errors import UsageError
 from ...migrations.versions import version_of
 from ...store.findings.states import OPEN_STATES
+from ...store.stored_verdict import Conclusion, word_of
 from ...support.documents import typed
 from ..campaign_page import render_campaign_page
-from ..campaign_summary import CampaignSummary
+from ..campaign_summary import CampaignSummary, SummarisedFinding
+from ..findings import allowing_its_code, state_of
 from ..text import plural
-from ..verdict import WORDS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-    from pathlib import Path
 
     from ...store.findings.catalog import Finding
 
 SUMMARY = "campaigns/*/summary.json"
 MAX_NIGHTS = 60
+NEEDS_ATTENTION = re.compile(r"\d+ findings? needs? attention \([^)]*\)")
 
 
-def campaigns(store: Path) -> list[dict[str, Any]]:
-    """Return a row for each readable campaign, the newest first."""
-    return [
-        {
-            "name": name,
-            "link": f"/campaign/{quote(name)}",
-            "word": WORDS[summary["valid"]].lower(),
-            "runs": summary["runs"],
-            "reason": summary["reason"],
-        }
-        for name, summary in sorted(_summaries(store).items(), reverse=True)
-    ]
-
-
-def last_campaign(store: Path, found: Sequence[Finding]) -> dict[str, Any] | None:
-    """Return the row of the newest campaign, without asking for attention to findings that need none now."""
-    row = next(iter(campaigns(store)), None)
-    if row is None:
-        return None
-    with suppress(UsageError):
-        summary = typed(CampaignSummary, _summaries(store)[row["name"]])
-        wanting = {finding.id for finding in summary.findings if finding.wanting}
-        settled = {
-            name
-            for finding in found
-            if finding.state not in OPEN_STATES
-            for name in (finding.id, *finding.also)
-        }
-        if wanting and wanting <= settled:
-            reason = f"It failed for {plural(len(wanting), 'finding')}. Each is known, fixed or gone by now."
-            return {**row, "word": "", "reason": reason}
-        if done := wanting & settled:
-            return {
-                **row,
-                "reason": f"{row['reason']} Known, fixed or gone by now: {', '.join(sorted(done))}.",
+def campaigns(store: Path, found: Sequence[Finding] = ()) -> list[dict[str, Any]]:
+    """Return a row for each readable campaign, the newest first. `found` are the store's findings today."""
+    rows = []
+    for name, document in sorted(_summaries(store).items(), reverse=True):
+        conclusion = Conclusion(valid=document["valid"], reason=document["reason"])
+        with suppress(UsageError, ValueError):  # its own page says that it is damaged
+            conclusion = as_of_today(typed(CampaignSummary, document), store, found).conclusion
+        rows.append(
+            {
+                "name": name,
+                "link": f"/campaign/{quote(name)}",
+                "word": word_of(conclusion).lower(),
+                "runs": document["runs"],
+                "reason": conclusion.reason,
             }
-    return row
+        )
+    return rows
+
+
+def as_of_today(summary: CampaignSummary, store: Path, found: Sequence[Finding]) -> CampaignSummary:
+    """Return a summary with the present state of each finding, and with paths in the store as it lies now.
+
+    The verdict stays the one with which the campaign ended.
+    """
+    today = {name: finding for finding in found for name in (finding.id, *finding.also)}
+    renewed = tuple(_finding_today(each, today.get(each.id), summary.store, store) for each in summary.findings)
+    wanted = [now for then, now in zip(summary.findings, renewed, strict=True) if then.wanting]
+    settled = sorted(finding.id for finding in wanted if not finding.wanting)
+    reason = summary.reason
+    if settled:
+        reason = NEEDS_ATTENTION.sub(f"It failed for {plural(len(wanted), 'finding')}", reason)
+        if len(settled) == len(wanted):
+            reason += " Each is known, fixed or gone by now."
+        else:
+            reason += f" Known, fixed or gone by now: {', '.join(settled)}."
+    if summary.valid is False:  # a mark doesn't make these pass
+        if unknown := [test for test in summary.tests if test.verdict == "unknown"]:
+            reason += f" {plural(len(unknown), 'test')} ended UNKNOWN: {unknown[0].reason}"
+        reason += next((f" It missed a bound: {each.told}" for each in summary.bounds if each.state == "missed"), "")
+    return replace(summary, findings=renewed, reason=reason, store=str(store))
+
+
+def _finding_today(
+    then: SummarisedFinding, now: Finding | None, old_store: str, store: Path
+) -> SummarisedFinding:
+    if run := then.in_campaign.run:
+        moved = str(store / Path(run).relative_to(old_store))
+        then = replace(then, in_campaign=replace(then.in_campaign, run=moved))
+    if now is None:
+        return then
+    then = replace(then, command=now.command, allow=tuple(allowing_its_code(now)))
+    if now.state == then.state:
+        return then
+    return replace(then, state=now.state, told=state_of(now), wanting=then.is_failing and now.state in OPEN_STATES)
 
 
 def nights_by_plan(store: Path) -> dict[str, list[dict[str, Any]]]:
@@ -76,7 +98,7 @@ def nights_by_plan(store: Path) -> dict[str, list[dict[str, Any]]]:
                 "name": name,
                 "link": f"/campaign/{quote(name)}",
                 "when": summary.started[:16].replace("T", " "),
-                "word": WORDS[summary.valid].lower(),
+                "word": word_of(summary.conclusion).lower(),
                 "runs": summary.runs,
                 "failed": sum(test.invalid for test in summary.tests),
                 "changes": Counter(finding.change for finding in summary.findings),
@@ -85,7 +107,7 @@ def nights_by_plan(store: Path) -> dict[str, list[dict[str, Any]]]:
     return {plan: nights[-MAX_NIGHTS:] for plan, nights in plans.items()}
 
 
-def campaign_page(store: Path, name: str) -> str:
+def campaign_page(store: Path, name: str, found: Sequence[Finding], *, served: bool) -> str:
     """Return the page of a campaign.
 
     Raises:
@@ -97,9 +119,14 @@ def campaign_page(store: Path, name: str) -> str:
         raise LookupError(f"The store has no finished campaign {name}.")
     version_of(summary, 1, f"The summary.json of {name}")
     try:
-        return render_campaign_page(summary, served=True)
+        return render_campaign_page(as_of_today(typed(CampaignSummary, summary), store, found), served=served)
     except (UsageError, ValueError) as error:
         raise UsageError(f"The summary.json of {name} is damaged: open the report.html beside it.") from error
+
+
+def campaigns_with(store: Path, finding: str) -> list[str]:
+    """Return the names of the campaigns that list a finding."""
+    return [name for name, summary in _summaries(store).items() if f'"{finding}"' in json.dumps(summary.get("findings"))]
 
 
 def _summaries(store: Path) -> dict[str, dict[str, Any]]:

@@ -26,6 +26,7 @@ from ...support.files import replace_file
 from ...support.outputs import PAGE, RUN_ARCHIVE, refuse_foreign
 from ..campaign_page import render_campaign_page
 from ..run_page import REPORT
+from .campaigns import campaigns_with
 from .run_links import rewrite_links
 from .site import Site
 
@@ -73,13 +74,13 @@ def write_pages(store: Path, summary: CampaignSummary, deadline: float = inf) ->
     return made.keys() == set(addresses[1:])
 
 
-def renew_finding_page(store: Path, finding: str) -> None:
-    """Write the page of a finding again if a campaign has left one, so that it shows a new mark."""
-    address = f"/finding/{quote(finding)}"
-    if (file := store / _file_of(address)).is_file():
-        page = Site(store, static=True, layout="base.html").page(address)
-        if page.is_ok:
-            with suppress(UsageError):  # the page says when it was written
+def renew_pages(store: Path, finding: str) -> None:
+    """Write again the pages that campaigns have left of a finding and of themselves, to show a new mark."""
+    site = Site(store, static=True, layout="base.html")
+    nights = (f"/campaign/{quote(name)}" for name in campaigns_with(store, finding))
+    for address in (f"/finding/{quote(finding)}", *nights):
+        if (file := store / _file_of(address)).is_file() and (page := site.page(address)).is_ok:
+            with suppress(UsageError):  # the mark stands without it
                 refuse_foreign(file, PAGE)
                 replace_file(file, _linked(page.text, address, (), store))
 

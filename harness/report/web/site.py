@@ -37,7 +37,7 @@ from ..pages import render
 from ..run_page import report_page
 from ..runs import NOT_PASSED, describe, differences, verdict_of, what
 from ..trends import draw_nights, draw_trends
-from .campaigns import campaign_page, campaigns, last_campaign, nights_by_plan
+from .campaigns import campaign_page, campaigns, nights_by_plan
 from .run_links import OwnPage, with_links
 
 if TYPE_CHECKING:
@@ -138,7 +138,7 @@ class Site:
         found = all_found[:MAX_OVERVIEW_ROWS]
         failures = [
             run
-            for verdict in ("invalid", "damaged")
+            for verdict in NOT_PASSED
             for run in index.find(Query(verdict=verdict), limit=MAX_OVERVIEW_ROWS)
             if trouble or not run["finding"]  # the others are listed as findings
         ]
@@ -168,7 +168,8 @@ class Site:
             failures=[self._row(index, each) for each in failures],
             found=[finding_row(each) for each in found],
             trouble=trouble,
-            last_night=last_campaign(self.store, all_found),
+            last_night=next(iter(campaigns(self.store, all_found)), None),
+            more_findings=len(all_found) - len(found),
         )
 
     def _found(self, index: Index) -> list[Finding]:
@@ -212,11 +213,13 @@ class Site:
             self.secrets.left |= secrets.left
         return archive
 
-    def _campaigns(self, _index: Index, _asked: object) -> str:
-        return self._render("campaigns.html", "Campaigns", campaigns=campaigns(self.store))
+    def _campaigns(self, index: Index, _asked: object) -> str:
+        found, _ = self._found_or_why_not(index)
+        return self._render("campaigns.html", "Campaigns", campaigns=campaigns(self.store, found))
 
-    def _campaign(self, _index: Index, name: str) -> str:
-        return campaign_page(self.store, name)
+    def _campaign(self, index: Index, name: str) -> str:
+        found, _ = self._found_or_why_not(index)
+        return campaign_page(self.store, name, found, served=self._layout == "site.html")
 
     def _runs(self, index: Index, asked: Sequence[tuple[str, str]]) -> str:
         given = {name: value for name, value in asked if value and name in QUERY_FIELDS}

@@ -57,7 +57,6 @@ if TYPE_CHECKING:
 SECONDS, SECONDS_IF_ASKED = 3.0, 15.0
 """The time limit for one further analysis of a history: by default, and if the user has asked for it."""
 STEPS_SHOWN, OPTIONAL_SHOWN = 8, 3
-MAX_ROUNDS = 50
 """How often `anomalies_of` checks the history again, at most."""
 MAX_LOST_ROWS = 200
 PAUSE = 10**9
@@ -159,7 +158,7 @@ def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECO
 
     The checker shows one cycle of each class. To find more, forget the transactions of each witness, and
     check again. A forgotten transaction looks as if it had timed out: its reads are gone, which breaks its
-    cycle and invents no anomaly. The rounds end when the history passes, or nothing new shows.
+    cycle and invents no anomaly. The rounds end when the history passes, nothing new shows, or the time is up.
     """
     # Only the evidence of an isolation anomaly says which level `holds`.
     anomalies = [
@@ -178,9 +177,9 @@ def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECO
     budget = Budget(seconds)
     forgotten = set[int]()
     is_all = False
-    for _ in range(MAX_ROUNDS):
+    while True:
         in_witnesses = _count_new_anomalies(anomalies, history, forgotten, counted_here)
-        if in_witnesses <= forgotten:
+        if in_witnesses <= forgotten or budget.ended:
             break
         if model is None or not model.dependencies or level not in levels.LEVELS:
             break  # the check can't be repeated here, as with a user's own model

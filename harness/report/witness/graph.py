@@ -1,15 +1,18 @@
 """A witness of transactions in SVG: a box for each, with dependency edges between single reads and writes.
 
-The boxes stand in the order of the cycle, so most edges join two neighbours. A cycle that is too wide for one
-row becomes a ring: it goes on from right to left in a second row.
+The boxes of a cycle stand in one column, in its order, so that all of it fits on a narrow screen too. The
+arrows lead down at the right, and the last returns at the left. Transactions that the proof only cites get a
+picture of their own.
 """
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
-from splitbrain.checkers.values import name_of_key
+from splitbrain.checkers.values import name_of_key, same
 
 from ..svg import MONOSPACE_PIXELS, arrow, badge, figure, group, rect, text
 from ..text import plural
@@ -22,7 +25,10 @@ if TYPE_CHECKING:
 
 # Sizes in pixels.
 MARGIN, PADDING, LINE_HEIGHT, HEAD_HEIGHT, GAP, TURN_WIDTH = 14.0, 10.0, 20.0, 42.0, 100.0, 40.0
-MAX_ROW_WIDTH = 1200.0
+ROW_GAP, LANE, SIDE = 28.0, 11.0, 36.0
+"""Between the boxes of a column, between the arrows beside it, and for all of those on one side."""
+MAX_WHOLE_BOXES = 3
+"""In a longer cycle, each transaction shows only the steps that its arrows join."""
 MAX_WHOLE_STEPS = 6
 """A longer transaction shows only the steps that the proof uses."""
 
@@ -49,55 +55,71 @@ class Box(NamedTuple):
 
 
 def draw_graph(witness: WitnessView, name: str) -> str:
-    """Return the picture of a witness's transactions; `name` makes its ids unique in a page."""
-    graph = witness.graph()
-    operations: dict[int, WitnessEvent] = {position: node["event"] for position, node in graph.nodes.items()}
-    cycle: list[Edge] = [*graph.graph["cycle"].values()]
+    """Return the picture of a witness's cycle, or of all its transactions if it has none.
+
+    `name` makes its ids unique in a page.
+    """
+    operations = {operation.position: operation for operation in witness.operations}
+    cycle = _drawn_edges(witness)
     ends = [joined_steps(edge, operations[edge.source], operations[edge.target]) for edge in cycle]
     used = {
         pair for edge, steps in zip(cycle, ends, strict=True) for pair in zip(edge[:2], steps, strict=True)
     }
+    members = [operations[at] for at in dict.fromkeys(at for edge in cycle for at in edge[:2])]
+    boxes = _column(members or witness.operations, witness, used)
+    parts = [draw_box(box, used) for box in boxes]
+    parts += _arrows(cycle, ends, boxes, name)
+    return figure(parts, boxes[0].right + SIDE, boxes[-1].bottom + MARGIN, name, witness.summary)
+
+
+def draw_side_notes(witness: WitnessView, name: str) -> str:
+    """Return the picture of the transactions that are not on a witness's cycle, or "" if there are none."""
+    on_cycle = {position for edge in _drawn_edges(witness) for position in edge[:2]}
+    others = [operation for operation in witness.operations if operation.position not in on_cycle]
+    if not on_cycle or not others:
+        return ""
+    boxes = _column(others, witness, ())
+    parts = [draw_box(box, ()) for box in boxes]
+    return figure(parts, boxes[0].right + SIDE, boxes[-1].bottom + MARGIN, name, "Other transactions")
+
+
+def _drawn_edges(witness: WitnessView) -> list[Edge]:
+    shown = {operation.position for operation in witness.operations}
+    return [edge for edge in witness.cycle if shown.issuperset(edge[:2])]
+
+
+def _column(
+    operations: Sequence[WitnessEvent], witness: WitnessView, used: Collection[tuple[object, int | None]]
+) -> list[Box]:
+    is_brief = bool(used) and len(operations) > MAX_WHOLE_BOXES
     mentioned = tokens_of([witness.summary, *witness.story])
-    contents = [
-        (operations[position], [*lines_of(operations[position], used, mentioned)])
-        for position in dict.fromkeys([*(edge.source for edge in cycle), *operations])
-    ]
-    boxes = {box.operation.position: box for box in place_boxes(contents, ring=len(cycle) == len(contents))}
-    bottom = max(box.bottom for box in boxes.values())
-    parts = [draw_box(box, used) for box in boxes.values()]
-    parts += [_arrow(edge, steps, boxes, bottom, name) for edge, steps in zip(cycle, ends, strict=True)]
-    width = max(box.right for box in boxes.values()) + TURN_WIDTH + 2 * MARGIN
-    below = 2 * PADDING if cycle and all(box.top == MARGIN for box in boxes.values()) else 0
-    return figure(parts, width, bottom + below + MARGIN, name, witness.summary)
+    contents = [(each, [*lines_of(each, used, mentioned, is_brief=is_brief)]) for each in operations]
+    right = SIDE + max(_width(*content) for content in contents)
+    boxes: list[Box] = []
+    for operation, lines in contents:
+        boxes.append(Box(operation, lines, SIDE, right, boxes[-1].bottom + ROW_GAP if boxes else MARGIN))
+    return boxes
 
 
-def place_boxes(
-    contents: Sequence[tuple[WitnessEvent, list[tuple[int | None, str]]]], *, ring: bool
-) -> Iterator[Box]:
-    """Yield a box for each transaction with its lines, in one row, or in two if a `ring` is too wide."""
-    widths = [
-        max(len(operation.caption), len(_title(operation)), *(len(line) for _, line in lines))
-        * MONOSPACE_PIXELS
-        + 2 * PADDING
-        for operation, lines in contents
-    ]
-    in_two_rows = ring and len(contents) > 2 and sum(widths) + GAP * len(widths) > MAX_ROW_WIDTH
-    upper = (len(contents) + 1) // 2 if in_two_rows else len(contents)
-    columns = [n if n < upper else 2 * upper - 1 - n for n in range(len(contents))]
-    sizes = [max(width for width, at in zip(widths, columns, strict=True) if at == n) for n in range(upper)]
-    lower = MARGIN + HEAD_HEIGHT + LINE_HEIGHT * max(len(lines) for _, lines in contents[:upper]) + PADDING
-    for number, ((operation, lines), column) in enumerate(zip(contents, columns, strict=True)):
-        left = 2 * MARGIN + TURN_WIDTH + sum(sizes[:column]) + GAP * column
-        yield Box(operation, lines, left, left + sizes[column], MARGIN if number < upper else lower)
+def place_boxes(contents: Sequence[tuple[WitnessEvent, list[tuple[int | None, str]]]]) -> Iterator[Box]:
+    """Yield a box for each transaction with its lines, in one row."""
+    left = 2 * MARGIN + TURN_WIDTH
+    for operation, lines in contents:
+        yield (box := Box(operation, lines, left, left + _width(operation, lines), MARGIN))
+        left = box.right + GAP
+
+
+def _width(operation: WitnessEvent, lines: Sequence[tuple[int | None, str]]) -> float:
+    texts = (operation.caption, _title(operation), *(line for _, line in lines))
+    return max(map(len, texts)) * MONOSPACE_PIXELS + 2 * PADDING
 
 
 def joined_steps(edge: Edge, source: WitnessEvent, target: WitnessEvent) -> tuple[int | None, int | None]:
     """Return the indexes of the read or write in `source` and in `target` that cause a dependency edge.
 
     The result is (None, None) if the edge relates whole transactions. If several pairs on one key fit the
-    edge's type, the pair whose key and values appear in the edge's description is chosen.
+    edge's type, the pair that the edge's description names is chosen.
     """
-    named = tokens_of([edge.text])
     pairs = [
         (one, other)
         for one, first in enumerate(source.steps)
@@ -107,15 +129,31 @@ def joined_steps(edge: Edge, source: WitnessEvent, target: WitnessEvent) -> tupl
         and first.key == second.key
     ]
 
-    def fit(pair: tuple[int, int]) -> tuple[bool, int]:
-        steps = source.steps[pair[0]], target.steps[pair[1]]
-        key = name_of_key(steps[0].key)
-        on_key = any(
-            f"{word} {key}{end}" in f"{edge.text} " for word in ("read", "to", "wrote") for end in " ,"
-        )
-        return on_key, _is_named(steps[0], named) + sum(value_text(each.value) in edge.text for each in steps)
+    def fit(pair: tuple[int, int]) -> tuple[int, bool]:
+        first, second = source.steps[pair[0]], target.steps[pair[1]]
+        found = second.value if isinstance(second.value, list | tuple) else [second.value]
+        is_last_seen = second.reads and any(same(first.value, last) for last in found[-1:])
+        return how_well_named(first, edge.text) + how_well_named(second, edge.text), is_last_seen
 
     return max(pairs, key=fit) if pairs else (None, None)
+
+
+def how_well_named(step: TransactionStep, sentence: str) -> int:
+    """Return 2 if a sentence names a step's key, and 1 more if it names its value.
+
+    An element of a list that the sentence quotes is not named: such a list has the appends of many.
+    """
+    quoted = re.findall(r"\[[^\]]*\]", sentence)
+    plain = re.sub(r"\[[^\]]*\]|\b(?:transaction|line|position|process) \d+", "", sentence, flags=re.IGNORECASE)
+    key = re.escape(name_of_key(step.key))
+    has_key = re.search(rf"\b(?:read|to|wrote|of|from) {key}(?![\w-])", sentence) is not None
+    if not isinstance(step.value, list | tuple):
+        has_value = tokens_of([value_text(step.value)]) <= tokens_of([plain])
+    elif step.value:
+        has_value = any(text.endswith((f"[{value_text(step.value[-1])}]", f" {value_text(step.value[-1])}]")) for text in quoted)
+    else:
+        has_value = "[]" in quoted
+    return 2 * has_key + has_value
 
 
 def _is_named(step: TransactionStep, tokens: Collection[str]) -> bool:
@@ -128,13 +166,16 @@ def _title(operation: WitnessEvent) -> str:
 
 
 def lines_of(
-    operation: WitnessEvent, used: Collection[tuple[object, int | None]], mentioned: Collection[str]
+    operation: WitnessEvent, used: Collection[tuple[object, int | None]], mentioned: Collection[str], *, is_brief: bool = False
 ) -> Iterator[tuple[int | None, str]]:
-    """Yield the lines of a box. Of a long transaction, only `used` and `mentioned` steps are shown."""
+    """Yield the lines of a box. Of a long transaction, only `used` and `mentioned` steps are shown.
+
+    A box that `is_brief` has only the `used` ones.
+    """
 
     def is_shown(number: int) -> bool:
-        is_short = len(steps) <= MAX_WHOLE_STEPS
-        return is_short or (operation.position, number) in used or _is_named(steps[number], mentioned)
+        is_telling = len(steps) <= MAX_WHOLE_STEPS or _is_named(steps[number], mentioned)
+        return (operation.position, number) in used or (is_telling and not is_brief)
 
     steps = operation.steps
     for shown, run in groupby(range(len(steps)), is_shown):
@@ -165,30 +206,24 @@ def draw_box(box: Box, used: Collection[tuple[object, int | None]]) -> str:
     return group(parts, class_="transaction")
 
 
-def _arrow(
-    edge: Edge,
-    steps: tuple[int | None, int | None],
-    boxes: Mapping[int | None, Box],
-    bottom: float,
-    name: str,
-) -> str:
-    source, target = boxes[edge.source], boxes[edge.target]
-    y1 = source.y_of(steps[0])
-    y2 = target.y_of(steps[1])
-    if source.top != target.top:  # a turn of the ring: down at its right, or up at its left
-        down = source.top < target.top
-        x1, x2 = (source.right, target.right) if down else (source.left, target.left)
-        x = x2 + (TURN_WIDTH if down else -TURN_WIDTH) * 0.8
-        y = (y1 + y2) / 2
-        path = f"M{x1:.1f} {y1:.1f} H{x:.1f} V{y2:.1f} H{x2:.1f}"
-    elif source.top > MARGIN or source.left < target.left:
-        x1, x2 = (source.left, target.right) if source.top > MARGIN else (source.right, target.left)
-        x = (x1 + x2) / 2
-        y = (y1 + y2) / 2
-        path = f"M{x1:.1f} {y1:.1f} C{x:.1f} {y1:.1f} {x:.1f} {y2:.1f} {x2:.1f} {y2:.1f}"
-    else:  # the last edge of a single row returns below it
-        x = (source.right + target.left) / 2
-        y = bottom + 2 * PADDING
-        around = f"h{TURN_WIDTH / 2:.0f} V{y:.1f} H{target.left - TURN_WIDTH * 0.7:.1f} V{y2:.1f}"
-        path = f"M{source.right:.1f} {y1:.1f} {around} H{target.left:.1f}"
-    return group([arrow(path, name, "edge along"), badge(edge.why, x, y)], title=edge.text)
+def _arrows(
+    edges: Sequence[Edge], ends: Sequence[tuple[int | None, int | None]], boxes: Sequence[Box], name: str
+) -> Iterator[str]:
+    """Yield each arrow, with its label in the gap beside its source."""
+    by_position = {box.operation.position: box for box in boxes}
+    on_side: Counter[bool] = Counter()
+    in_gap: Counter[tuple[bool, float]] = Counter()
+    for edge, (first, second) in zip(edges, ends, strict=True):
+        source, target = by_position[edge.source], by_position[edge.target]
+        is_down = source.top < target.top
+        side, outward = (source.right, 1) if is_down else (source.left, -1)
+        x = side + outward * LANE * (1.5 + on_side[is_down] % 2)
+        on_side[is_down] += 1
+        # One arrow may leave the step at which another arrives.
+        y1, y2 = source.y_of(first) + outward * 4, target.y_of(second) - outward * 4
+        path = f"M{side:.1f} {y1:.1f} H{x:.1f} V{y2:.1f} H{side:.1f}"
+        y = source.bottom + ROW_GAP / 2 if is_down else source.top - ROW_GAP / 2
+        width = len(edge.why) * MONOSPACE_PIXELS + 10
+        label = badge(edge.why, x - outward * (width / 2 - 7 + in_gap[is_down, y]), y)
+        in_gap[is_down, y] += round(width) + 4
+        yield group([arrow(path, name, "edge along"), label], title=edge.text)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..svg import MONOSPACE_PIXELS, arrow, badge, figure, group, rect, text
-from .graph import GAP, MARGIN, Box, draw_box, lines_of, place_boxes
+from .graph import how_well_named, GAP, MARGIN, Box, draw_box, lines_of, place_boxes
 from .labels import tokens_of, value_text
 from .svg import FAULT_ROW_HEIGHT, MAX_FAULTS
 
@@ -37,7 +37,7 @@ def draw_loss(witness: WitnessView, name: str) -> str:
     if witness.lost_append is None:
         return ""
     writer, reader = witness.lost_append
-    steps = _append_and_read(writer, reader)
+    steps = _append_and_read(writer, reader, witness.summary)
     is_on_cycle = any(reader.position in edge[:2] for edge in witness.cycle)
     if steps is None or (is_on_cycle and not witness.faults):
         return ""
@@ -49,7 +49,7 @@ def draw_loss(witness: WitnessView, name: str) -> str:
     contents = [(event, list(lines_of(event, used, mentioned))) for event in events]
     faults = sorted(witness.closest_faults[:MAX_FAULTS], key=lambda fault: fault.began)
     top = MARGIN + len(faults) * FAULT_ROW_HEIGHT
-    boxes = [box._replace(top=top) for box in place_boxes(contents, ring=False)]
+    boxes = [box._replace(top=top) for box in place_boxes(contents)]
     below = max(box.bottom for box in boxes) + DETOUR
     height = below + DETOUR
     width = boxes[-1].right + 2 * DETOUR + MARGIN
@@ -73,14 +73,18 @@ def draw_loss(witness: WitnessView, name: str) -> str:
     return figure(parts, width, height, name, witness.summary)
 
 
-def _append_and_read(writer: WitnessEvent, reader: WitnessEvent) -> tuple[int, int] | None:
-    """Return the numbers of an append in `writer`, and of a read in `reader` that lacks its element."""
-    for written, append in enumerate(writer.steps):
-        for number, read in enumerate(reader.steps):
-            is_pair = not append.reads and read.reads and append.key == read.key
-            if is_pair and not _has(read, append):
-                return written, number
-    return None
+def _append_and_read(writer: WitnessEvent, reader: WitnessEvent, summary: str) -> tuple[int, int] | None:
+    """Return the numbers of an append in `writer`, and of a read in `reader` that lacks its element.
+
+    Of several, it is the one that the violation's summary tells of.
+    """
+    pairs = [
+        (written, number)
+        for written, append in enumerate(writer.steps)
+        for number, read in enumerate(reader.steps)
+        if not append.reads and read.reads and append.key == read.key and not _has(read, append)
+    ]
+    return max(pairs, key=lambda pair: how_well_named(writer.steps[pair[0]], summary), default=None)
 
 
 def _has(read: TransactionStep, append: TransactionStep) -> bool:

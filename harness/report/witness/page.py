@@ -38,12 +38,13 @@ from ..story.build import story_of
 from ..text import clock, plural, printable
 from ..verdict import UNDECIDED, WORDS
 from .further import anomalies_of, lost_rows, prefix_of
-from .graph import draw_graph
+from .graph import draw_graph, draw_side_notes
 from .links import with_links
 from .loss import draw_loss
 from .orders import draw_orders, orders_graph
 from .svg import draw_bars
 from .view import POSITIONS, WitnessEvent, WitnessView, witness_of
+from ...store.stored_verdict import word_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -91,6 +92,8 @@ class Section(NamedTuple):
     operations: Sequence[OperationRow]
     loss: str = ""
     """The picture of a lost append, with the read that lacks it and the faults between them."""
+    side_notes: str = ""
+    """The picture of the transactions that the proof of a cycle only cites."""
     anomaly: str = ""
     """The name of an anomaly of transactions, with what it means."""
 
@@ -141,13 +144,14 @@ def common_parts(
         if index in examples or not violations[0].is_same_loss(violation)
     ]
     sections = _make_sections(violations, verdict.context, history)
+    chosen = set(_choose_violations(violations))
     longest_valid_prefix = prefix_of(violations[0], verdict, history, proof) if violations else None
     timeline = _timeline_parts(verdict, file, sections, proof, more or {}, with_charts=with_charts)
     return {
         **_heading_parts(verdict, sections),
         # For `violations.html`.
         "violations": sections,
-        "hidden": len(violations) - len(sections),
+        "hidden": [printable(each.summary) for number, each in enumerate(violations) if number not in chosen],
         "charts_lead": bool(sections) and not sections[0].figure and "run" in {**(more or {}), **timeline},
         "positions": POSITIONS,
         "clock": clock,
@@ -203,7 +207,7 @@ def _with_unread_fields(row: OperationRow, history: History) -> OperationRow:
 
 def _heading_parts(verdict: StoredVerdict, sections: Sequence[Section]) -> dict[str, Any]:
     """Return what the templates need for the top of the page."""
-    word = WORDS[verdict.valid]
+    word = word_of(verdict)
     source = printable(str(verdict.file or verdict.run or "a history"))
     is_of_a_test = verdict.run is not None or verdict.context.logs is not None
     first = sections[0].witness if sections else None
@@ -361,6 +365,7 @@ def section_of(violation: StoredViolation, context: Context, name: str) -> Secti
         orders=draw_orders(orders_graph(violation)),
         operations=[_row(operation, witness, labels) for operation in witness.operations or cited],
         loss=draw_loss(witness, f"{name}-loss") if graph else "",
+        side_notes=draw_side_notes(witness, f"{name}-aside") if graph else "",
         anomaly=printable(in_words(anomaly)) if anomaly else "",
     )
 

@@ -130,6 +130,8 @@ def _table(witness: WitnessView, width: int, limits: Limits, *, verbose: bool) -
         lines = [start] if labelled and event in operations else wrap(_text(event), width, start)
         if event.fields and (verbose or not event.says):
             lines += wrap(event.fields, width, " " * len(start))
+        if event.error:
+            lines += wrap(f"error: {event.error}", width, " " * len(margin(row)))
         rows.append((event.time or 0.0, lines))
     faults = _first_and_last(witness.closest_faults[: limits.faults])
     for fault in faults:

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from msgspec import DecodeError, Struct, field, to_builtins
 from msgspec.json import Decoder, encode
 
-from ...errors import UsageError
+from ...errors import WORD_OF_CODE, exit_code_of, UsageError
 from ...migrations.runs import is_old_run
 from ...support.adversary_actions import FAULTS_OF_ACTION
 from .fingerprint import NOTHING, all_fingerprints, title_of_run
@@ -242,11 +242,8 @@ def _columns_of_verdict(verdict: _Verdict) -> dict[str, Any]:
 
 def _name_verdict(verdict: _Verdict) -> str:
     """Return a verdict in one word. `missed` is a valid run that did not meet a bound of `--require`."""
-    if not isinstance(verdict.valid, bool):
-        return "unknown"
-    if not verdict.valid:
-        return "invalid"
-    return "valid" if all(requirement.held for requirement in verdict.requirements) else "missed"
+    is_missed = not all(requirement.held for requirement in verdict.requirements)
+    return WORD_OF_CODE[exit_code_of(verdict.valid, has_missed_a_bound=is_missed)].lower()
 
 
 def _row_of_damaged_run(directory: RunDirectory, reason: str) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from ...report.verdict import WORDS, command_line, headline, indented, joined
 from ...store.directory import RunDirectory, is_run
 from ..grid import RIVAL_PLACES
 from .race import Race, brief, race_of, render_race, shorten_step
+from ...store.stored_verdict import word_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -69,7 +70,7 @@ def render_sweep_page(verdict: SweepVerdict) -> str:
     return render(
         "sweep.html",
         verdict=verdict,
-        word=WORDS[verdict.valid],
+        word=word_of(verdict),
         groups=_groups(verdict),
         findings=findings,
         numbers=numbers,
