@@ -29,13 +29,16 @@ jobs:
       - name: Install
         run: |
           pip install --no-cache-dir .
-      - name: Check that the findings were restored
+      - name: Check that the store continues the last night
+        if: ${{ !cancelled() }}
         env:
           GITHUB_TOKEN: ${{ github.token }}
+          SPLITBRAIN_FORGET: ${{ vars.SPLITBRAIN_FORGET }}
           KEY: splitbrain-campaign-20d332d2-${{ github.run_id }}-${{ github.run_attempt }}
         run: |
-          test -d splitbrain-runs || splitbrain runs restore --store splitbrain-runs
           test ! -d splitbrain-runs || echo "STORE_KEY=$KEY" >> "$GITHUB_ENV"
+          splitbrain runs restore --store splitbrain-runs
+          echo "STORE_KEY=$KEY" >> "$GITHUB_ENV"
       - name: Run the campaign
         if: ${{ !cancelled() }}
         run: splitbrain campaign tests/campaign.toml --allow . --store splitbrain-runs --junit splitbrain.xml
@@ -46,7 +49,9 @@ jobs:
           splitbrain serve --store splitbrain-runs --html splitbrain-pages --allow . || test $? = 2
       - name: Mask secrets
         if: ${{ always() }}
-        run: test ! -d splitbrain-runs || (mv splitbrain-runs unmasked-$$ && splitbrain runs mask --store unmasked-$$ && mv unmasked-$$ splitbrain-runs)
+        run: |
+          (test -d splitbrain-runs && command -v splitbrain > /dev/null) || touch splitbrain-untested
+          test ! -d splitbrain-runs || (mv splitbrain-runs unmasked-$$ && splitbrain runs mask --store unmasked-$$ && mv unmasked-$$ splitbrain-runs)
       - name: Save the findings of the nights
         if: ${{ always() }}
         uses: actions/cache/save@v6
@@ -56,7 +61,7 @@ jobs:
       - name: Pack the results
         if: ${{ always() }}
         run: |
-          tar -czSf splitbrain-results.tar.gz --ignore-failed-read splitbrain-runs splitbrain-pages splitbrain.xml
+          tar -czSf splitbrain-results.tar.gz --ignore-failed-read splitbrain-runs splitbrain-pages splitbrain.xml $(find . -maxdepth 1 -name splitbrain-untested)
       - uses: actions/upload-artifact@v7
         if: ${{ always() }}
         continue-on-error: true
@@ -64,3 +69,15 @@ jobs:
           name: splitbrain
           path: splitbrain-results.tar.gz
           retention-days: 7
+      - name: Pack the findings
+        if: ${{ always() }}
+        run: |
+          test ! -e splitbrain-untested || tar -czf splitbrain-findings.tar.gz splitbrain-untested
+          test ! -d splitbrain-runs || splitbrain runs pack --store splitbrain-runs splitbrain-findings.tar.gz
+      - uses: actions/upload-artifact@v7
+        if: ${{ always() }}
+        continue-on-error: true
+        with:
+          name: splitbrain-findings
+          path: splitbrain-findings.tar.gz
+          retention-days: 30

@@ -16,11 +16,11 @@ from ..report.campaign import MAX_FINDINGS, render_campaign, render_campaign_jun
 from ..report.run_page import write_report
 from ..report.web.in_store import write_pages
 from ..runner.signals import interrupts
+from ..spec.sharing import secrets_to_withhold
 from ..store.directory import RunDirectory
 from ..store.findings.catalog import SMALLEST
 from ..store.findings.nights import record_nights
 from ..store.findings.outages import record_outages
-from ..spec.sharing import secrets_to_withhold
 from ..support.files import replace_file
 from ..support.outputs import JUNIT, write_output
 from ..support.typed_json import to_json

@@ -26,8 +26,8 @@ from ..store.findings.catalog import SMALLEST, findings_of_store
 from ..store.findings.lookup import look_up
 from ..store.findings.states import OPEN_STATES
 from ..support.child import Child
-from .waiting import await_outcome
 from ..support.outputs import REPLAY_FILE, refuse_foreign
+from .waiting import await_outcome
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -41,7 +41,13 @@ if TYPE_CHECKING:
 @share_option
 @click.option("--json", "json_output", is_flag=True, help="Print one line of JSON for each run.")
 def report(
-    runs: tuple[Path, ...], *, issue: Path | None, kind: str | None, shared: tuple[str, ...], json_output: bool, **options: Any
+    runs: tuple[Path, ...],
+    *,
+    issue: Path | None,
+    kind: str | None,
+    shared: tuple[str, ...],
+    json_output: bool,
+    **options: Any,
 ) -> int:
     """Write report.html into the directory of each RUN: one file that opens in a browser, with no network.
 

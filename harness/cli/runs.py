@@ -23,7 +23,17 @@ from ..store.findings.index import VERDICTS, Index, Query
 from ..store.findings.lookup import runs_of
 from ..store.ignoring import is_store
 from ..support.durations import seconds_in
-from .options import COUNT, PATH, ListingGroup, all_of, emit, json_option, refuse_options, share_option, store_option
+from .options import (
+    COUNT,
+    PATH,
+    ListingGroup,
+    all_of,
+    emit,
+    json_option,
+    refuse_options,
+    share_option,
+    store_option,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -60,7 +60,10 @@ def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = Fals
         title=f"Campaign {summary.campaign}",
         started=summary.started[:16].replace("T", " "),
         took=duration(summary.seconds if summary.took is None else summary.took),
-        verdicts=[_with_bounds(test, summary) for test in worst_first(test for test in summary.tests if test.verdict)],
+        verdicts=[
+            _with_bounds(test, summary)
+            for test in worst_first(test for test in summary.tests if test.verdict)
+        ],
         runs_in_words=runs_in_words,
         word=word_of(summary.conclusion),
         before=before and {"name": before, "link": f"/campaign/{quote(str(before))}"},

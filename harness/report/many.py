@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID, WORD_OF_CODE
 from .text import GAP, plural, printable, render_table, terminal_width, wrap
-from .verdict import WORDS, coloured
+from .verdict import coloured
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ..store.stored_verdict import word_of
 from .junit import JunitCase, Suite, render_suites
 from .measurements import measured_rows
 from .text import as_json, plural, printable, shorten, terminal_width, wrap
-from .verdict import WORDS, joined, legend
-from ..store.stored_verdict import word_of
+from .verdict import joined, legend
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -6,13 +6,14 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.checkers.isolation.predicates.names import ANOMALIES
 
+from ..errors import WORD_OF_CODE
 from ..sql.scripts import as_text
 from ..sql.survey import POSSIBLE
 from ..sql.witnesses import read_witness
+from ..store.stored_verdict import word_of
 from .pages import render
 from .text import GAP, plural, terminal_width, wrap
-from .verdict import WORDS, headline, joined
-from ..store.stored_verdict import word_of
+from .verdict import headline, joined
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -129,7 +130,7 @@ def render_survey_page(survey: Survey) -> str:
     verdict, where = survey.verdict, survey.where
     return render(
         "sql_table.html",
-        word=word_of(verdict),
+        word=WORD_OF_CODE.get(verdict.exit_code, "UNKNOWN"),
         reason=verdict.reason,
         where=where,
         columns=[

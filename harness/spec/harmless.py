@@ -25,7 +25,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 MAX_DIGITS = 5
-SWITCH = re.compile(r"true|false|null|none|yes|no|on|off|(en|dis)abled|localhost|127\.0\.0\.1|0\.0\.0\.0", re.I)
+SWITCH = re.compile(
+    r"true|false|null|none|yes|no|on|off|(en|dis)abled|localhost|127\.0\.0\.1|0\.0\.0\.0", re.IGNORECASE
+)
 _WORD = re.compile(r"""[^\s,:;=/@"'\[\]{}()]+""")
 _WITH_NUMBER = re.compile(r"(\D*?)(\d+)(\.\d+)?(\D*)")
 _UNIT = re.compile(r"-?|[kmgt]i?b?|[num]?s|[bhd%]|min", re.IGNORECASE)
@@ -79,7 +81,11 @@ def _source_of(part: Path) -> bytes:
 
 
 def _unless_of_distribution(path: re.Match[str]) -> str:
-    return " " if DISTRIBUTION.match(path[0].replace("/usr/local", "/usr")) and os.path.lexists(path[0]) else path[0]
+    return (
+        " "
+        if DISTRIBUTION.match(path[0].replace("/usr/local", "/usr")) and os.path.lexists(path[0])
+        else path[0]
+    )
 
 
 def _significant_digits(number: str) -> int:

@@ -1,9 +1,10 @@
 """The one way by which runs leave the machine: as a bug report, a download, or the artifact of a CI job.
 
 `mask_folder` takes the private files out of a folder of runs (`support/private_files.py`), and masks the
-secrets in all others (`store/masking.py`), and the values that may be secrets (`withholding.py`). That covers the runs of earlier releases too, and those whose
-controller was killed. A run's record is renewed for what was masked, so it can still be judged and replayed.
-A file that had been changed before stays marked as changed.
+secrets in all others (`store/masking.py`), and the values that may be secrets (`withholding.py`). That
+covers the runs of earlier releases too, and those whose controller was killed. A run's record is renewed for
+what was masked, so it can still be judged and replayed. A file that had been changed before stays marked as
+changed.
 """
 
 from __future__ import annotations
@@ -21,7 +22,16 @@ from zipfile import ZIP_DEFLATED, ZipFile
 from ..errors import UsageError, writing
 from ..plugins.allowed_code import CODE, digest
 from ..store.directory import RunDirectory
-from ..store.masking import holds_secret, is_data, is_log, mask_json_file, mask_log, mask_page, note_left, regular_files
+from ..store.masking import (
+    holds_secret,
+    is_data,
+    is_log,
+    mask_json_file,
+    mask_log,
+    mask_page,
+    note_left,
+    regular_files,
+)
 from ..store.withheld import WITHHELD, Withheld
 from ..support.files import replace_file
 from ..support.kept_secrets import concealed, known_secrets
@@ -87,7 +97,9 @@ def secrets_of(top: Path) -> Secrets:
     return secrets
 
 
-def secrets_to_withhold(top: Path, shared: Collection[str] = (), *, stays_with_checkout: bool = False) -> Secrets:
+def secrets_to_withhold(
+    top: Path, shared: Collection[str] = (), *, stays_with_checkout: bool = False
+) -> Secrets:
     """Return the `secrets_of` a run or a store, with all values in it that are not known to be harmless.
 
     The other arguments are those of `Withholding`.
@@ -107,7 +119,11 @@ def secrets_to_withhold(top: Path, shared: Collection[str] = (), *, stays_with_c
         own += [str(Path(start["folder"]).parent) for start in starts if start.get("folder")]
         own += [*map(str, folders_of(code)), *(file.original for file in code), sys.prefix, sys.executable]
         names = {name: spec.get(name) for name in ("system", "workload", "workload_options", "seed")}
-        words = [names, [member[:2] for member in spec.get("members", ())], [start.get("port") for start in starts]]
+        words = [
+            names,
+            [member[:2] for member in spec.get("members", ())],
+            [start.get("port") for start in starts],
+        ]
         vocabulary = Vocabulary([*sources[version], json.dumps(words).encode()], own)
         withholding.add_settings(spec.get("settings") or {}, vocabulary)
         for start in starts:
@@ -121,7 +137,11 @@ def secrets_to_withhold(top: Path, shared: Collection[str] = (), *, stays_with_c
 
 def _public_source(run: Path) -> list[bytes]:
     private = _private_code(run)
-    code = [file.read_bytes() for file in regular_files(run / CODE) if file not in private and file.suffix != ".pyc"]
+    code = [
+        file.read_bytes()
+        for file in regular_files(run / CODE)
+        if file not in private and file.suffix != ".pyc"
+    ]
     return [*code, *built_in_sources(code)]
 
 
@@ -201,7 +221,9 @@ def _mask_file(file: Path, path: Path, secrets: Secrets, withheld: Withheld) -> 
         mask_log(file, secrets)
     elif is_data(path) or (text := _text_of(file)) is None:
         return not (
-            secrets.find(file.read_bytes(), is_strict=True, is_code=True) if is_code else holds_secret(file, secrets)
+            secrets.find(file.read_bytes(), is_strict=True, is_code=True)
+            if is_code
+            else holds_secret(file, secrets)
         )
     elif file.suffix in (".json", ".jsonl") and not is_code:
         mask_json_file(file, secrets)

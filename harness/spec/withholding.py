@@ -10,7 +10,6 @@ import json
 import os
 import re
 from contextlib import suppress
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..store.findings.configuration import OF_THE_SIMULATOR
@@ -22,6 +21,7 @@ from .harmless import SWITCH, Vocabulary
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping
+    from pathlib import Path
 
     from ..support.user_secrets import Secrets
 
@@ -57,7 +57,7 @@ class Withholding:
                 self._seen.add((name, as_text(value)))
 
     def add_journals(self, store: Path, vocabulary: Vocabulary) -> None:
-        """Add the settings with which the searches and campaigns of a store ran, if no stored run has them."""
+        """Add the settings of a store's searches and campaigns, if no stored run has them."""
         lists = set()
         for file in (file for pattern in WITH_SETTINGS for file in store.glob(pattern)):
             with suppress(OSError), file.open("rb") as stream:
@@ -76,7 +76,9 @@ class Withholding:
         for text in _texts(value):
             # What stands around a secret that is masked already is judged by itself.
             for piece in filter(None, re.sub(r"\[secret[^\]]*\]", "\0", text).split("\0")):
-                unknown = [piece] if is_secret and _may_be_password(piece) else vocabulary.unknown_words(piece)
+                unknown = (
+                    [piece] if is_secret and _may_be_password(piece) else vocabulary.unknown_words(piece)
+                )
                 if unknown and not (is_setting and not is_secret and self._is_committed(piece)):
                     parts.append((piece, unknown))
         if parts:
@@ -110,6 +112,8 @@ def withhold_in_document(file: Path, secrets: Secrets) -> None:
     def visit(part: Any, key: str = "") -> Any:
         if isinstance(part, list):
             return [visit(each, key) for each in part]
+        if isinstance(part, str) and key in ("command", "prepare"):  # here a plain word is no name of ours
+            return secrets.mask(part)
         if not isinstance(part, dict):
             return part
         if key in ("settings", "environment", "members"):  # a member is a list that ends in its settings

@@ -20,7 +20,7 @@ OUR_LINE = re.compile(rb'(?m)^\{(?=.*"(system|finding|doubts)":)(?=.*"(started|e
 
 
 def append_lines(path: Path, records: Iterable[object]) -> None:
-    """Append records to a file as lines of JSON, all in one write. 
+    """Append records to a file as lines of JSON, all in one write.
 
     Raises:
         UsageError: that fails, or the file is somebody else's.
@@ -33,7 +33,9 @@ def append_lines(path: Path, records: Iterable[object]) -> None:
         with path.open("a+b") as file:
             file.seek(0)
             head = file.read(HEAD_BYTES)
-            is_torn_record = head.startswith(b'{"') and not head.rstrip().endswith(b"}") and b"}\n" not in head
+            is_torn_record = (
+                head.startswith(b'{"') and not head.rstrip().endswith(b"}") and b"}\n" not in head
+            )
             if head and not is_torn_record and not OUR_LINE.search(head):
                 raise UsageError(f"{path} is no journal from splitbrain; move it, or choose another --store.")
             file.seek(0, os.SEEK_END)

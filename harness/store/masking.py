@@ -111,7 +111,9 @@ def mask_json(text: str, secrets: Secrets, *, has_data: bool = False, spares_dat
             return secrets.mask(found[0])
         name, before = before, string
         is_strict = has_data and name != "error"
-        if (is_strict and spares_data) or (is_weak(string) and not VARIABLE.fullmatch(name)):
+        if (is_strict and spares_data) or (
+            is_weak(string) and name != "error" and not VARIABLE.fullmatch(name)
+        ):
             return found[0]
         masked = secrets.mask(string, is_strict=is_strict)
         return found[0] if masked == string else json.dumps(masked)

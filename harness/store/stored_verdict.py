@@ -15,7 +15,7 @@ from typing import Any
 
 from splitbrain.checkers.result import Offer, Valid
 
-from ..errors import WORD_OF_CODE, exit_code_of, INVALID, UNKNOWN, VALID, CommandError, kind_of_error
+from ..errors import WORD_OF_CODE, CommandError, exit_code_of, kind_of_error
 from ..migrations.verdicts import old_caveats
 from ..remarks import REMARK_KINDS
 from ..support.documents import Document
@@ -49,7 +49,9 @@ class Conclusion(Document, frozen=True, kw_only=True):
 
 def exit_code(verdict: Conclusion) -> int:
     """Return the exit code of a command that ends with this verdict."""
-    return exit_code_of(verdict.valid, has_missed_a_bound=not all(bound.held for bound in verdict.requirements))
+    return exit_code_of(
+        verdict.valid, has_missed_a_bound=not all(bound.held for bound in verdict.requirements)
+    )
 
 
 def word_of(verdict: Conclusion) -> str:

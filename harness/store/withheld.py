@@ -53,7 +53,9 @@ class Withheld(Struct, kw_only=True):
     def save(self, run: Path) -> None:
         """Write it into a run, unless nothing was withheld."""
         if self.left_out or self.masked:
-            lists = {name: sorted(getattr(self, name)) for name in ("masked", "values", "left", "masked_code")}
+            lists = {
+                name: sorted(getattr(self, name)) for name in ("masked", "values", "left", "masked_code")
+            }
             RunDirectory(run).write(WITHHELD, to_json(self) | lists)
 
     def sentences(self) -> Iterator[str]:
@@ -63,8 +65,8 @@ class Withheld(Struct, kw_only=True):
             yield f"Masked: the secret{'s' * (len(gone) > 1)} {', '.join(gone)}."
         if values := sorted(self.values):
             yield (
-                f"Withheld, because it may be a secret: the value of {', '.join(values)}. To pass on a value, "
-                f"give this command an option such as `--share {values[0]}`."
+                f"Withheld, because it may be a secret: the value of {', '.join(values)}. To pass on a "
+                f"value, give this command an option such as `--share {values[0]}`."
             )
         if self.left:
             yield (

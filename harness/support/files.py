@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import errno
 import os
-import shutil
 from contextlib import contextmanager
-from io import BytesIO
 from typing import IO, TYPE_CHECKING, cast
 
-from ..errors import writing
+from ..errors import UsageError, writing
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+NO_RENAMING = (errno.EBUSY, errno.EACCES, errno.EROFS)
 
 
 @contextmanager
@@ -23,7 +23,6 @@ def replacing(path: Path, what: str = "", *, is_private: bool = False) -> Iterat
     A file that exists keeps its mode, and a new one that `is_private` can be read only by its owner.
     A symbolic link is replaced and not followed, since one in a stranger's run may point anywhere. To write
     through a link that the user made, pass the resolved path. A pipe or a device is simply written to.
-    So is a file onto which none can be renamed: one that is mounted by itself, or lies in a closed folder.
 
     Raises:
         UsageError: it can't be written; `what` names it in the sentence.
@@ -38,28 +37,29 @@ def replacing(path: Path, what: str = "", *, is_private: bool = False) -> Iterat
         if path.is_symlink():
             path.unlink()
         # A temporary file that `safer` names by itself is private.
-        new = path.with_name(f".{os.urandom(8).hex()}.new")
-        if path.is_file() and not os.access(path.parent, os.W_OK):
-            yield (buffer := BytesIO())
-            path.write_bytes(buffer.getvalue())
-            return
-        try:
-            with safer.open(path, "wb", temp_file=is_private or new, make_parents=True) as file:
-                stream = cast("IO[bytes]", file)
-                yield stream
-                stream.flush()
-                os.fsync(stream.fileno())
-        except OSError as error:
-            if error.errno != errno.EBUSY or not new.exists():
-                raise
-            shutil.copyfile(new, path)
-            new.unlink()
+        new = is_private or path.with_name(f".{os.urandom(8).hex()}.new")
+        with safer.open(path, "wb", temp_file=new, make_parents=True) as file:
+            stream = cast("IO[bytes]", file)
+            yield stream
+            stream.flush()
+            os.fsync(stream.fileno())
 
 
 def replace_file(path: Path, content: str | bytes, what: str = "", *, is_private: bool = False) -> None:
-    """Replace the content of a file, as `replacing` does. Text is written as UTF-8."""
-    with replacing(path, what, is_private=is_private) as file:
-        file.write(content.encode() if isinstance(content, str) else content)
+    """Replace the content of a file, as `replacing` does. Text is written as UTF-8.
+
+    A file onto which none can be renamed is overwritten in place: it is mounted by itself, as in a container,
+    or its folder can't be written.
+    """
+    data = content.encode() if isinstance(content, str) else content
+    try:
+        with replacing(path, what, is_private=is_private) as file:
+            file.write(data)
+    except UsageError as error:
+        if getattr(error.__cause__, "errno", 0) not in NO_RENAMING or path.is_symlink() or not path.is_file():
+            raise
+        with writing(f"{what} {path}".lstrip()):
+            path.write_bytes(data)
 
 
 def _is_stream(path: Path) -> bool:

@@ -143,7 +143,11 @@ def is_committed(text: str, patterns: Iterable[str]) -> bool:
     with suppress(FileNotFoundError):
         # Other users could read the text among the arguments.
         answer = subprocess.run(  # noqa: S603  it only asks
-            command, env=without_repository_variables(), input=os.fsencode(text), capture_output=True, check=False
+            command,
+            env=without_repository_variables(),
+            input=os.fsencode(text),
+            capture_output=True,
+            check=False,
         )
         return not answer.returncode
     return False

@@ -124,7 +124,7 @@ class Secrets:
     def withhold(
         self, name: str, value: str, pieces: Iterable[str], words: Iterable[str], *, is_secret: bool
     ) -> None:
-        """Add a value of which some `pieces` are not known to be harmless, because of some of their `words`."""
+        """Add a value with `pieces` that are not known to be harmless, because of some of their `words`."""
         if (name, value) in self.withheld:
             return
         self.withheld.add((name, value))
@@ -153,7 +153,8 @@ class Secrets:
     def note_left(self, data: bytes | mmap) -> None:
         """Note which values still stand in data that has been masked."""
         for value, name in self._ordinary.items():
-            if name not in self.left and next(_starts(value, data, is_alone=True), None) is not None:
+            places = _starts(value, data, is_alone=len(value) < MIN_SECRET_CHARACTERS)
+            if name not in self.left and next(places, None) is not None:
                 self.left.add(name)
 
     def add_variables(self, variables: Mapping[str, object], names: re.Pattern[str] = VARIABLE) -> None:

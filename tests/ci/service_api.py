@@ -56,7 +56,9 @@ def of_github(path, query, nights):
             return [each for each in attempts if each["id"] == int(run)][int(number) - 1], ""
         case ["workflows", "7", "runs"]:
             asked = {name: query[name] for name in ("event", "status") if name in query}
-            return [runs[run] for run in sorted(runs)[::-1] if asked.items() <= runs[run].items()], "workflow_runs"
+            return [
+                runs[run] for run in sorted(runs)[::-1] if asked.items() <= runs[run].items()
+            ], "workflow_runs"
         case ["runs", run, "artifacts"]:
             return [
                 {"id": night.job * 10 + number, "name": name, "expired": not file, "created_at": night.time}
@@ -79,9 +81,15 @@ def of_gitlab(path, query, nights):
             ], ""
         case ["pipelines", run, "jobs"]:
             attempts = [night for night in nights if night.run == int(run)][::-1]
-            others = [{"id": 10**9 - n, "name": "build", "status": "success"} for n in range(attempts[0].other_jobs)]
+            others = [
+                {"id": 10**9 - n, "name": "build", "status": "success"} for n in range(attempts[0].other_jobs)
+            ]
             return others + [
-                {"id": night.job, "name": "night", "status": ON_GITLAB.get(night.conclusion, night.conclusion)}
+                {
+                    "id": night.job,
+                    "name": "night",
+                    "status": ON_GITLAB.get(night.conclusion, night.conclusion),
+                }
                 | ({"artifacts_file": {"size": 1}} if any(night.artifacts.values()) else {})
                 for night in (attempts if query.get("include_retried") == "true" else attempts[:1])
             ], ""

@@ -383,7 +383,8 @@ def test_a_job_has_the_python_of_its_user(written, service):
 
 
 @pytest.mark.parametrize(
-    ("service", "line"), [("github", "retention-days: 7"), ("github", "retention-days: 30"), ("gitlab", "expire_in: 30 days")]
+    ("service", "line"),
+    [("github", "retention-days: 7"), ("github", "retention-days: 30"), ("gitlab", "expire_in: 30 days")],
 )
 def test_artifacts_expire(written, service, line):
     assert line in written(service, "raft").out

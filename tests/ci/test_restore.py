@@ -90,7 +90,7 @@ def test_no_failures_in_three_nights_turn_a_found_bug_green(project, found_in):
         codes = [each.night(finds=at == found_in, fails=fails) for at, fails in enumerate((*nights, ()))]
         if found_in is not None:
             assert all(codes[found_in:]), nights
-        elif not any(("service",) == fails for fails in nights):
+        elif not any(fails == ("service",) for fails in nights):
             assert codes == [0, 0, 0, 0], nights
         if sum(map(len, nights)) <= 1:
             assert codes[-1] == int(found_in is not None), nights

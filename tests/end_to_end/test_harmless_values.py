@@ -39,7 +39,8 @@ class Talker(Mydb):
 
     def start(self, node):
         assert isinstance(self.settings["account"], int) and self.settings["mode"] in ("safe", "hasty")
-        return [*super().start(node), self.settings["tenant"], self.settings["account"], self.settings["extra"][1]]
+        given = [self.settings["tenant"], self.settings["account"], self.settings["extra"][1]]
+        return [*super().start(node), *given]
 
     def environment(self, node):
         given = {{name: os.environ.get(name, "") for name in {[*VARIABLES, "LEVEL"]}}}
@@ -57,7 +58,13 @@ for text in [os.environ[name] for name in {[*VARIABLES]}] + sys.argv[-3:]:
 def forms_of(secret):
     data = secret.encode()
     in_base64 = (base64.b64encode(b"u:"[:n] + data)[4 * bool(n) : -4] for n in range(3))
-    return [data, json.dumps(secret)[1:-1].encode(), quote(secret, "").encode(), data.hex().encode(), *in_base64]
+    return [
+        data,
+        json.dumps(secret)[1:-1].encode(),
+        quote(secret, "").encode(),
+        data.hex().encode(),
+        *in_base64,
+    ]
 
 
 def unpacked(content):
@@ -72,57 +79,25 @@ def unpacked(content):
 
 
 def leaks(*places):
-    files = [file for place in map(Path, places) for file in (place, *place.rglob("*")) if file.is_file()]
-    contents = {str(file): unpacked(file.read_bytes()) for file in files}
-    assert contents
-    return {
-        (secret, name)
-        for name, content in contents.items()
-        for secret in SECRETS
-        if any(form in content for form in forms_of(secret))
-    }
-
-
-def splitbrain(*words):
-    return call(words, json_output=False)
-
-
-@pytest.fixture
-def talker(tmp_path, monkeypatch):
-    """Return a function that runs the project's test, in a shell that has the variables."""
-    (project := tmp_path / "shop").mkdir()
-    monkeypatch.chdir(project)
-    splitbrain("init", "mydb.py")
-    server = Path("mydb_server.py")
-    losing = '            elif int(new) % 5 == 0:\n                return self.answer(200, "")\n'
-    text = server.read_text().replace("\nlock = Lock()", f"{CHATTER}lock = Lock()")
-    Path("talker.py").write_text(ADAPTER)
-
-    def run(*words, is_broken=True):
-        server.write_text(text.replace("\n            else:\n", f"\n{losing * is_broken}            else:\n"))
-        settings = SETTINGS | {"mode": "hasty", "workers": 4}
-        quick = ("--on=local", "--faults=none", "--time-limit=2", "--rate=50", "--seed=1")
-        words = words or ("run", "./talker.py:Talker", *quick, *(f"--setting={n}={v}" for n, v in settings.items()))
-        with monkeypatch.context() as shell:
-            for name, (value, _) in {**VARIABLES, "LEVEL": ("iNFO", "")}.items():
-                shell.setenv(name, value)
-            return splitbrain(*words, "--junit", "junit.xml")
-
-    return run
-
-
-def test_no_value_leaves_unless_it_is_harmless_and_a_replay_asks_for_exactly_those(talker, tmp_path, monkeypatch):
-    talker(is_broken=False)
+    content = """f"{node.folder} {node.address.replace('.', ',')}" """
+    Path("talker.py").write_text(f"{ADAPTER}\n    def files(self, node): return {{'db.conf': {content}}}\n")
     assert talker().code == 1
     assert {secret for secret, _ in leaks("store")} >= set(SECRETS[2:])
-    splitbrain("report", "store/mydb/latest" if Path("store/mydb").exists() else "store/talker/latest", "--issue", "issue")
+    splitbrain(
+        "report",
+        "store/talker/latest",
+        "--issue",
+        "issue",
+    )
     assert splitbrain("serve", "--html", "pages").code == 0
     Path("runs.xml").write_text(splitbrain("runs", "--format", "junit").out)
     assert leaks("issue", "pages", "junit.xml", "runs.xml") == set()
     issue = Path("issue/issue.md").read_text()
     for harmless in ("mode=hasty", "workers=4", "PEER=http://127.", "/home/db.conf"):
         assert harmless in issue
-    assert all(name in issue.partition("## Withheld")[2] for name in (*VARIABLES, *SETTINGS, "LEVEL", "--share"))
+    assert all(
+        name in issue.partition("## Withheld")[2] for name in (*VARIABLES, *SETTINGS, "LEVEL", "--share")
+    )
     assert "iNFO using" in Path("issue/nodes/n1/node.log").read_text()
 
     splitbrain("report", "store/talker/latest", "--issue", "shared", "--share", "tenant", "--share", "JDBC")
@@ -144,7 +119,9 @@ def test_no_value_leaves_unless_it_is_harmless_and_a_replay_asks_for_exactly_tho
 
 @pytest.mark.needs("git")
 def test_a_night_keeps_a_setting_only_if_it_is_committed(talker):
-    settings = 'settings = {tenant = "tn5Gh8Jk2Wq6", account = 9182736455, extra = ["--with", "ex3Rt6Yu9Pl1"]}'
+    settings = (
+        'settings = {tenant = "tn5Gh8Jk2Wq6", account = 9182736455, extra = ["--with", "ex3Rt6Yu9Pl1"]}'
+    )
     test = f'system = "./talker.py:Talker"\non = "local"\nfaults = "none"\ntime-limit = 2\n{settings}'
     Path("night.toml").write_text(f"runs = 1\nseed = 1\nshrink = 0\ncanary = []\n[[tests]]\n{test}\n")
     assert talker("campaign", "night.toml", "--allow", ".").code == 1
@@ -158,7 +135,7 @@ def test_a_night_keeps_a_setting_only_if_it_is_committed(talker):
 
 
 def test_the_steps_of_an_issue_start_a_server_that_changes_its_folder(talker, tmp_path):
-    files = '    def files(self, node):\n        return {"db.conf": f"{node.folder} {node.address.replace(\'.\', \',\')}"}\n'
+    files = "    def files(self, node):\n        return {\"db.conf\": f\"{node.folder} {node.address.replace('.', ',')}\"}\n"
     Path("talker.py").write_text(f"{ADAPTER}\n{files}")
     assert talker().code == 1
     splitbrain("report", "store/talker/latest", "--issue", "issue")

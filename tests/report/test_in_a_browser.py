@@ -672,7 +672,7 @@ def test_each_recorded_failure_opens_in_view_with_arrows_at_the_named_steps(visi
         picture = ring["picture"]
         assert 0 <= picture["top"] - ring["name"]["bottom"] < 20
         assert picture["bottom"] - ring["name"]["top"] < 900
-        assert all(0 <= part["left"] and part["right"] <= width for part in (picture, *ring["labels"]))
+        assert all(part["left"] >= 0 and part["right"] <= width for part in (picture, *ring["labels"]))
         assert ring["boxes"] <= len(ring["arrows"]) + 1
         for arrow in ring["arrows"]:
             if arrow["kind"] not in ("ww", "wr", "rw"):

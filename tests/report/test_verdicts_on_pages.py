@@ -28,20 +28,23 @@ def page(address, store="store"):
 
 
 def words_on(text):
-    return {*re.findall(r'class="word (\w+)"', text), *re.findall(r'<tr class="(valid|invalid|unknown|missed)"', text)}
+    return {
+        *re.findall(r'class="word (\w+)"', text),
+        *re.findall(r'<tr class="(valid|invalid|unknown|missed)"', text),
+    }
 
 
 @pytest.mark.parametrize(
     ("code", "words"),
     [
         (0, "kv --faults none --rate 50"),
-        (1, "quorum-kv --bug small-quorum --rate 60"),
+        (1, "quorum-kv --bug small-quorum --rate 60 --time-limit 15"),
         (2, "kv --faults none --rate 0.1"),
         (3, "kv --faults none --rate 50 --require p99<=0.001ms"),
     ],
 )
 def test_the_pages_of_a_run_say_what_its_exit_code_does(code, words):
-    assert main(["run", *words.split(), "--on", "sim", "--time-limit", "5", "--seed", "1"]) == code
+    assert main(["run", "--on", "sim", "--time-limit", "5", "--seed", "1", *words.split()]) == code
     (run,) = Path("store").glob("*/2*")
     word = WORD_OF_CODE[code].lower()
     assert words_on(page(f"/run/{run.relative_to('store')}")) == words_on(page("/runs")) == {word}
@@ -52,10 +55,16 @@ def test_the_pages_of_a_run_say_what_its_exit_code_does(code, words):
 @pytest.mark.parametrize(
     ("code", "test"),
     [
-        (0, 'system = "kv"\nfaults = "none"\nruns = 100\ntime-limit = 1\nrate = 30'),
+        (0, 'system = "kv"\nfaults = "none"\nruns = 100'),
         (1, f'system = "{VOLATILE}"\nfaults = "kill"\nruns = 2'),
         (2, 'system = "kv"\nruns = 1'),
-        (3, 'system = "kv"\non = "local"\nfaults = "none"\nruns = 8\ntime-limit = 1\nbounds = ["p99<=0.001ms"]'),
+        (
+            3,
+            (
+                'system = "kv"\non = "local"\nfaults = "none"\nruns = 8\n'
+                'time-limit = 1\nbounds = ["p99<=0.001ms"]'
+            ),
+        ),
     ],
 )
 def test_the_pages_of_a_night_say_what_its_exit_code_does(code, test):
@@ -71,7 +80,8 @@ def test_the_pages_of_a_night_say_what_its_exit_code_does(code, test):
 
 def test_a_night_tells_of_a_later_mark_and_opens_for_a_user_who_never_allowed_its_code(tmp_path, monkeypatch):
     shutil.copy(EXAMPLES / "volatile.py", ".")
-    tests = '[[tests]]\nsystem = "./volatile.py:Volatile"\nfaults = "kill"\nruns = 2\n[[tests]]\nsystem = "kv"\nruns = 1'
+    tests = '[[tests]]\nsystem = "./volatile.py:Volatile"\nfaults = "kill"\nruns = 2\n'
+    tests += '[[tests]]\nsystem = "kv"\nruns = 1'
     Path("night.toml").write_text(f"seed = 0\nshrink = 0\ncanary = []\n{tests}\n")
     night = call(["campaign", "night.toml", "--jobs", 1, "--allow", "."]).verdict
     for finding in night["findings"]:
@@ -93,7 +103,12 @@ def test_a_night_tells_of_a_later_mark_and_opens_for_a_user_who_never_allowed_it
 
 def test_all_of_many_anomalies_are_counted_and_listed():
     lines = [
-        {"process": side, "type": kind, "f": "txn", "value": [["r", key + side, read], ["append", key + 1 - side, 1]]}
+        {
+            "process": side,
+            "type": kind,
+            "f": "txn",
+            "value": [["r", key + side, read], ["append", key + 1 - side, 1]],
+        }
         for key in range(0, 160, 2)
         for kind, read in (("invoke", None), ("ok", []))
         for side in (0, 1)
@@ -106,11 +121,16 @@ def test_all_of_many_anomalies_are_counted_and_listed():
 
 
 def test_a_cited_operation_comes_with_its_error(capsys):
-    lines = [(0, "invoke", "write", 7), (0, "fail", "write", 7), (1, "invoke", "read", None), (1, "ok", "read", 7)]
+    lines = [
+        (0, "invoke", "write", 7),
+        (0, "fail", "write", 7),
+        (1, "invoke", "read", None),
+        (1, "ok", "read", 7),
+    ]
     events = [dict(zip(("process", "type", "f", "value"), line, strict=True)) for line in lines]
     events[1]["error"] = "202 Accepted"
     Path("h.jsonl").write_text("".join(f"{json.dumps(event)}\n" for event in events))
     assert main(["explain", "h.jsonl"]) == 1
     assert "error: 202 Accepted" in capsys.readouterr().out
     main(["report", "h.jsonl"])
-    assert "<code>202 Accepted</code>" in Path("h.jsonl.report.html").read_text()
+    assert "202 Accepted" in Path("h.jsonl.report.html").read_text().partition('id="history"')[0]

@@ -7,7 +7,7 @@ from splitbrain.spec.withholding import Withholding
 from splitbrain.store.withheld import Withheld
 from splitbrain.support.user_secrets import Secrets
 
-SOURCE = b'modes = ("read-committed", "http", "a", "b", "c"); heap = f"-Xmx{size}m"; name = "vm.args"; pw = "tiger"'
+SOURCE = b'words = ("read-committed", "http", "a", "b", "c", f"-Xmx{size}m", "vm.args", "tiger")'
 VOCABULARY = Vocabulary([SOURCE], own=["10.0.0.1", "/runs/7/n1/home"])
 
 
@@ -47,7 +47,11 @@ def test_a_withheld_word_blanks_out_no_log_and_is_not_called_masked(level):
     assert masked == f"{level} started with LEVEL=[secret LEVEL]"
     secrets.note_left(masked.encode())
     said = " ".join(Withheld().add(secrets).sentences())
-    assert ("Masked" in said, "--share LEVEL" in said, "not taken out in all places" in said) == (False, True, True)
+    assert ("Masked" in said, "--share LEVEL" in said, "not taken out in all places" in said) == (
+        False,
+        True,
+        True,
+    )
 
 
 def test_the_name_of_a_secret_overrules_the_source_and_the_user():
@@ -59,8 +63,16 @@ def test_the_name_of_a_secret_overrules_the_source_and_the_user():
 @pytest.mark.parametrize(
     "text",
     [
-        *("host=db password=x9Yz-77q user=a", "host=db password='x9Yz-77q'", "Server=db;Pwd={x9Yz-77q};Uid=a"),
-        *("jdbc:mysql://db?user=a&password=x9Yz-77q", "app:x9Yz-77q@tcp(db)/a", "jdbc:oracle:thin:a/x9Yz-77q@db"),
+        *(
+            "host=db password=x9Yz-77q user=a",
+            "host=db password='x9Yz-77q'",
+            "Server=db;Pwd={x9Yz-77q};Uid=a",
+        ),
+        *(
+            "jdbc:mysql://db?user=a&password=x9Yz-77q",
+            "app:x9Yz-77q@tcp(db)/a",
+            "jdbc:oracle:thin:a/x9Yz-77q@db",
+        ),
     ],
 )
 def test_a_password_in_a_connection_string_is_known_by_its_place(text):

@@ -65,8 +65,10 @@ def test_junit_is_written_to_a_file_that_is_mounted_by_itself():
         f'version = 1\n{ID}.known-until = 2099-03-01\nother-lin-aaaaaa.why = "y"\n{ID}.why = "x"\n',
         f'version = 1\n{ID}.why = "x"\n[other-lin-aaaaaa]\nwhy = "y"\n',
         f'\ufeffversion = 1\r\n"{ID}" = {{why = "x"}}\r\n',
-        f'[{ID}]\nwhy = "x"\n[other-lin-aaaaaa]\nwhy = "y"\n'
-        f'[[{ID}.controls]]\nsettings = []\nat = 2027-01-01T00:00:00Z\noutcomes = "."\n',
+        (
+            f'[{ID}]\nwhy = "x"\n[other-lin-aaaaaa]\nwhy = "y"\n'
+            f'[[{ID}.controls]]\nsettings = []\nat = 2027-01-01T00:00:00Z\noutcomes = "."\n'
+        ),
     ],
 )
 def test_any_file_of_marks_that_can_be_read_can_be_changed(text):
@@ -76,7 +78,12 @@ def test_any_file_of_marks_that_can_be_read_can_be_changed(text):
     change_remark_in(file, "new-lin-bbbbbb", why="z")
     after = read_remarks(Path("store"))
     changed = after.pop(ID)
-    assert (changed.why, changed.fixed_by, changed.known_until, changed.needs) == ("x", "abc", None, (("kill",),))
+    assert (changed.why, changed.fixed_by, changed.known_until, changed.needs) == (
+        "x",
+        "abc",
+        None,
+        (("kill",),),
+    )
     assert after.pop("new-lin-bbbbbb").why == "z"
     assert (changed.controls, after) == (before.pop(ID).controls, before)
 
@@ -86,13 +93,17 @@ def test_pruning_and_packing_change_no_frequency(monkeypatch):
     monkeypatch.setattr("splitbrain.campaign.pruning.KEPT_OF_KNOWN", 1)
     system = f"{EXAMPLES}/volatile.py:Volatile"
     for seed, faults in enumerate(["none", "none", *["kill"] * 5]):
-        main(["run", system, "--on=sim", f"--faults={faults}", "--time-limit=8", "--rate=20", f"--seed={seed}"])
+        main(
+            ["run", system, "--on=sim", f"--faults={faults}", "--time-limit=8", "--rate=20", f"--seed={seed}"]
+        )
 
     def frequencies(store="store"):
         return {each.id: (each.runs, each.of, each.under) for each in findings_of_store(Path(store))}
 
     before = frequencies()
-    Path("store/findings.toml").write_text("".join(f"[{name}]\nknown-until = 2999-01-01\n" for name in before))
+    Path("store/findings.toml").write_text(
+        "".join(f"[{name}]\nknown-until = 2999-01-01\n" for name in before)
+    )
     assert main(["runs", "pack", "small.tar.gz"]) == main(["runs", "pack", "small.tar.gz"]) == 0
     Path("packed").mkdir()
     subprocess.run(["tar", "-xzf", "../small.tar.gz"], cwd="packed", check=True)

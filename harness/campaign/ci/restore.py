@@ -147,7 +147,9 @@ class _Restoring:
         """Note this job in the store, and mend what a zip file doesn't keep."""
         lineage = self._lineage
         lineage.saved_by, lineage.branch = self._service.job, self._service.branch
-        holds = sorted({job for job in lineage.holds if job.run >= lineage.complete_below} | {lineage.saved_by})
+        holds = sorted(
+            {job for job in lineage.holds if job.run >= lineage.complete_below} | {lineage.saved_by}
+        )
         ignore_in_git(self._store)
         with suppress(OSError):  # it may be another user's
             self._store.chmod(0o700)

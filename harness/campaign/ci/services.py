@@ -198,7 +198,8 @@ class GitLab:
                 yield EarlierJob(
                     JobId(pipeline["id"], job["id"]),
                     is_over=job["status"] in ("success", "failed", "canceled"),
-                    has_failed=job["status"] == "failed" and job.get("failure_reason") not in NOT_OUR_FAILURES,
+                    has_failed=job["status"] == "failed"
+                    and job.get("failure_reason") not in NOT_OUR_FAILURES,
                     downloads=[f"jobs/{job['id']}/artifacts"].copy if job.get("artifacts_file") else list,
                 )
 

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from splitbrain.checkers.result import Valid
 
-from ...errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID, exit_code_of
+from ...errors import HARNESS, MISSED, USAGE, exit_code_of
 from ...store.run_journals import RunResult
 from ...store.stored_verdict import Conclusion, StoredVerdict
 from ...support.documents import typed

@@ -62,6 +62,7 @@ if TYPE_CHECKING:
 
     from ...spec.run_spec import RunSpec
     from ...store.withheld import Withheld
+    from ...support.user_secrets import Secrets
 
 
 ISSUE = "issue.md"
@@ -84,7 +85,9 @@ exec {command}
 """
 
 
-def write_issue(directory: RunDirectory, target: Path, kind: str | None = None, shared: Sequence[str] = ()) -> Withheld:
+def write_issue(
+    directory: RunDirectory, target: Path, kind: str | None = None, shared: Sequence[str] = ()
+) -> Withheld:
     """Write the report on a run's violation, and return what it withholds. A shrunk run is preferred.
 
     `kind` chooses among several violations. By default it is the one for which the run was shrunk, or else
@@ -118,13 +121,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None, 
     recurrence = list(_recurrence(directory, system, kind, record.spec))
     own_paths = OwnPaths(record, directory.path.resolve().parents[1], directory.path, target)
     secrets = secrets_to_withhold(run.path, shared)
-
-    def hidden(settings: Mapping[str, Any]) -> dict[str, Any]:
-        # A value that is withheld as a whole is recognised only as it stands.
-        return own_paths.hide_in_settings(settings) | {
-            name: value for name, value in settings.items() if (name, as_text(value)) in secrets.withheld
-        }
-
+    hidden = partial(_without_own_paths, own_paths=own_paths, secrets=secrets)
     with writing(target), tempfile.TemporaryDirectory() as folder:
         draft = RunDirectory(Path(folder))
         copy_run(run.path, draft.path)
@@ -146,6 +143,12 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None, 
         for entry in draft.path.iterdir():
             shutil.move(entry, target)
     return withheld
+
+
+def _without_own_paths(settings: Mapping[str, Any], own_paths: OwnPaths, secrets: Secrets) -> dict[str, Any]:
+    """Hide the user's folders in settings. A value that will be withheld is recognised only as it stands."""
+    withheld = {name: value for name, value in settings.items() if (name, as_text(value)) in secrets.withheld}
+    return own_paths.hide_in_settings(settings) | withheld
 
 
 def _material(

@@ -288,8 +288,8 @@ def _describe_place(starts: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
         lines.append(f"cp -r code {PLACE}")
     if addresses:
         yield (
-            "The nodes keep the addresses that they had in the test. This opens a shell with a network of its "
-            f"own, in which to run all commands below, and the clients:\n\n{block([OWN_NETWORK])}"
+            "The nodes keep the addresses that they had in the test. This opens a shell with a network of "
+            f"its own, in which to run all commands below, and the clients:\n\n{block([OWN_NETWORK])}"
         )
         lines += ["ip link set lo up", *(f"ip address add {address} dev lo" for address in addresses)]
     yield f"In the folder of this report, set the nodes up with:\n\n{block(lines)}"

@@ -57,7 +57,9 @@ def as_of_today(summary: CampaignSummary, store: Path, found: Sequence[Finding])
     The verdict stays the one with which the campaign ended.
     """
     today = {name: finding for finding in found for name in (finding.id, *finding.also)}
-    renewed = tuple(_finding_today(each, today.get(each.id), summary.store, store) for each in summary.findings)
+    renewed = tuple(
+        _finding_today(each, today.get(each.id), summary.store, store) for each in summary.findings
+    )
     wanted = [now for then, now in zip(summary.findings, renewed, strict=True) if then.wanting]
     settled = sorted(finding.id for finding in wanted if not finding.wanting)
     reason = summary.reason
@@ -70,7 +72,9 @@ def as_of_today(summary: CampaignSummary, store: Path, found: Sequence[Finding])
     if summary.valid is False:  # a mark doesn't make these pass
         if unknown := [test for test in summary.tests if test.verdict == "unknown"]:
             reason += f" {plural(len(unknown), 'test')} ended UNKNOWN: {unknown[0].reason}"
-        reason += next((f" It missed a bound: {each.told}" for each in summary.bounds if each.state == "missed"), "")
+        reason += next(
+            (f" It missed a bound: {each.told}" for each in summary.bounds if each.state == "missed"), ""
+        )
     return replace(summary, findings=renewed, reason=reason, store=str(store))
 
 
@@ -85,7 +89,9 @@ def _finding_today(
     then = replace(then, command=now.command, allow=tuple(allowing_its_code(now)))
     if now.state == then.state:
         return then
-    return replace(then, state=now.state, told=state_of(now), wanting=then.is_failing and now.state in OPEN_STATES)
+    return replace(
+        then, state=now.state, told=state_of(now), wanting=then.is_failing and now.state in OPEN_STATES
+    )
 
 
 def nights_by_plan(store: Path) -> dict[str, list[dict[str, Any]]]:
@@ -126,7 +132,11 @@ def campaign_page(store: Path, name: str, found: Sequence[Finding], *, served: b
 
 def campaigns_with(store: Path, finding: str) -> list[str]:
     """Return the names of the campaigns that list a finding."""
-    return [name for name, summary in _summaries(store).items() if f'"{finding}"' in json.dumps(summary.get("findings"))]
+    return [
+        name
+        for name, summary in _summaries(store).items()
+        if f'"{finding}"' in json.dumps(summary.get("findings"))
+    ]
 
 
 def _summaries(store: Path) -> dict[str, dict[str, Any]]:

@@ -77,7 +77,9 @@ class Site:
     `layout` is the template around the page of a finding. The values with a `shared` name are passed on.
     """
 
-    def __init__(self, store: Path, *, static: bool = False, layout: str = "site.html", shared: Sequence[str] = ()) -> None:
+    def __init__(
+        self, store: Path, *, static: bool = False, layout: str = "site.html", shared: Sequence[str] = ()
+    ) -> None:
         self._shared = shared
         self._layout = layout
         self.store = store

@@ -158,7 +158,7 @@ def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECO
 
     The checker shows one cycle of each class. To find more, forget the transactions of each witness, and
     check again. A forgotten transaction looks as if it had timed out: its reads are gone, which breaks its
-    cycle and invents no anomaly. The rounds end when the history passes, nothing new shows, or the time is up.
+    cycle and invents no anomaly. That ends when the history passes, nothing new shows, or time is up.
     """
     # Only the evidence of an isolation anomaly says which level `holds`.
     anomalies = [

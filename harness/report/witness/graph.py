@@ -20,12 +20,12 @@ from .labels import tokens_of, value_text
 from .view import DEPENDENCIES, Edge, TransactionStep, WitnessEvent, WitnessView
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
 
 # Sizes in pixels.
 MARGIN, PADDING, LINE_HEIGHT, HEAD_HEIGHT, GAP, TURN_WIDTH = 14.0, 10.0, 20.0, 42.0, 100.0, 40.0
-ROW_GAP, LANE, SIDE = 28.0, 11.0, 36.0
+ROW_GAP, LANE, SIDE = 28.0, 11.0, 40.0
 """Between the boxes of a column, between the arrows beside it, and for all of those on one side."""
 MAX_WHOLE_BOXES = 3
 """In a longer cycle, each transaction shows only the steps that its arrows join."""
@@ -144,13 +144,18 @@ def how_well_named(step: TransactionStep, sentence: str) -> int:
     An element of a list that the sentence quotes is not named: such a list has the appends of many.
     """
     quoted = re.findall(r"\[[^\]]*\]", sentence)
-    plain = re.sub(r"\[[^\]]*\]|\b(?:transaction|line|position|process) \d+", "", sentence, flags=re.IGNORECASE)
+    plain = re.sub(
+        r"\[[^\]]*\]|\b(?:transaction|line|position|process) \d+", "", sentence, flags=re.IGNORECASE
+    )
     key = re.escape(name_of_key(step.key))
     has_key = re.search(rf"\b(?:read|to|wrote|of|from) {key}(?![\w-])", sentence) is not None
     if not isinstance(step.value, list | tuple):
         has_value = tokens_of([value_text(step.value)]) <= tokens_of([plain])
     elif step.value:
-        has_value = any(text.endswith((f"[{value_text(step.value[-1])}]", f" {value_text(step.value[-1])}]")) for text in quoted)
+        has_value = any(
+            text.endswith((f"[{value_text(step.value[-1])}]", f" {value_text(step.value[-1])}]"))
+            for text in quoted
+        )
     else:
         has_value = "[]" in quoted
     return 2 * has_key + has_value
@@ -166,7 +171,11 @@ def _title(operation: WitnessEvent) -> str:
 
 
 def lines_of(
-    operation: WitnessEvent, used: Collection[tuple[object, int | None]], mentioned: Collection[str], *, is_brief: bool = False
+    operation: WitnessEvent,
+    used: Collection[tuple[object, int | None]],
+    mentioned: Collection[str],
+    *,
+    is_brief: bool = False,
 ) -> Iterator[tuple[int | None, str]]:
     """Yield the lines of a box. Of a long transaction, only `used` and `mentioned` steps are shown.
 

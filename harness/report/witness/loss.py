@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..svg import MONOSPACE_PIXELS, arrow, badge, figure, group, rect, text
-from .graph import how_well_named, GAP, MARGIN, Box, draw_box, lines_of, place_boxes
+from .graph import GAP, MARGIN, Box, draw_box, how_well_named, lines_of, place_boxes
 from .labels import tokens_of, value_text
 from .svg import FAULT_ROW_HEIGHT, MAX_FAULTS
 

@@ -26,7 +26,7 @@ from splitbrain.histories.clock import SECOND, origin_of
 from splitbrain.histories.history import LAST
 
 from ...analysis.file_context import HistoryFile
-from ...store.stored_verdict import Context, StoredFault, StoredVerdict
+from ...store.stored_verdict import Context, StoredFault, StoredVerdict, word_of
 from ...support.documents import Json, typed
 from ...verdict import BEFORE_ANY_FAULT
 from ..explanation import paragraph, where_the_proof_is
@@ -36,7 +36,7 @@ from ..pages import for_script, render
 from ..run_timeline import lanes, notes_data
 from ..story.build import story_of
 from ..text import clock, plural, printable
-from ..verdict import UNDECIDED, WORDS
+from ..verdict import UNDECIDED
 from .further import anomalies_of, lost_rows, prefix_of
 from .graph import draw_graph, draw_side_notes
 from .links import with_links
@@ -44,7 +44,6 @@ from .loss import draw_loss
 from .orders import draw_orders, orders_graph
 from .svg import draw_bars
 from .view import POSITIONS, WitnessEvent, WitnessView, witness_of
-from ...store.stored_verdict import word_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

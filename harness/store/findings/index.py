@@ -42,7 +42,8 @@ Result = TypeVar("Result")
 INDEX = "index.sqlite"
 APPLICATION_ID = int.from_bytes(b"splt")
 OUR_HEAD = re.compile(
-    rb"SQLite format 3\0(.{52}splt|.*CREATE TABLE runs \([^)]*path TEXT[^)]*verdict TEXT, kinds TEXT)", re.DOTALL
+    rb"SQLite format 3\0(.{52}splt|.*CREATE TABLE runs \([^)]*path TEXT[^)]*verdict TEXT, kinds TEXT)",
+    re.DOTALL,
 )
 """How an index begins. Releases up to 0.15.0 set no application ID, and are known by their columns."""
 SCHEMA_BYTES = 1 << 17

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from msgspec import DecodeError, Struct, field, to_builtins
 from msgspec.json import Decoder, encode
 
-from ...errors import WORD_OF_CODE, exit_code_of, UsageError
+from ...errors import WORD_OF_CODE, UsageError, exit_code_of
 from ...migrations.runs import is_old_run
 from ...support.adversary_actions import FAULTS_OF_ACTION
 from .fingerprint import NOTHING, all_fingerprints, title_of_run

@@ -11,11 +11,11 @@ from msgspec.structs import asdict, replace
 
 from ...report.pages import render
 from ...report.text import GAP, plural, printable, terminal_width, wrap
-from ...report.verdict import WORDS, command_line, headline, indented, joined
+from ...report.verdict import command_line, headline, indented, joined
 from ...store.directory import RunDirectory, is_run
+from ...store.stored_verdict import word_of
 from ..grid import RIVAL_PLACES
 from .race import Race, brief, race_of, render_race, shorten_step
-from ...store.stored_verdict import word_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
