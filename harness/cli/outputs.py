@@ -29,6 +29,7 @@ OUTPUTS: dict[str, dict[str, outputs.Kind | None]] = {
     "replay": {"--output": outputs.REPLAY_FILE, "--svg": outputs.DIAGRAM},
     "report": {"--issue": None},
     "run": {"--junit": outputs.JUNIT},
+    "runs pack": {"archive": None},
     "serve": {"--html": None},
     "shrink": {"--output": outputs.REPLAY_FILE.or_else(outputs.PLAN)},
     "sql": {"--html": outputs.PAGE},

@@ -200,7 +200,7 @@ def mask(store: Path, shared: tuple[str, ...]) -> None:
     the reports, and does so for runs that were killed or are of earlier releases. A file of a node's data
     that holds a secret is deleted, since masking would damage it.
 
-    The values of settings and of servers' variables go too, unless they are known to be harmless. A setting
+    The values of settings and of servers' variables go too, unless they are known to be harmless. A value
     that is committed in a TOML or YAML file of this checkout stays, so that the next night can replay.
     """
     from ..spec.sharing import mask_folder, secrets_to_withhold

@@ -40,6 +40,8 @@ def write_starts(directory: RunDirectory, launches: Mapping[str, Launch], secret
         # What an image is given comes from the user's own files, such as a compose project's `.env`.
         if not (image := launch.get("build", {}).get("image")) and "container" not in launch:
             start["command"] = list(map(public, launch["restart_command"]))
+            start["first_command"] = list(map(public, launch["start"]))
+            start["path"] = launch["path"]
             start["files"] = {path: public(text) for path, text in launch["files"].items()}
             start["prepare"] = [list(map(public, words)) for words in launch["prepare"]]
         (directory.nodes / name).mkdir(exist_ok=True)

@@ -43,9 +43,10 @@ from .run_code import folders_of, named_in_source, stored_code
 from .withholding import Withholding, withhold_in_document
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
+    from collections.abc import Callable, Collection, Iterator, Sequence
 
     from ..support.user_secrets import Secrets
+    from .run_code import SourceFile
 
 SHARED = ("*", "certificates/*", "nodes/*", "nodes/*/*")
 DERIVED = ("*.html", "*.tar", "*.md", "plan.json", "simulated-*", "shrunk-*", "*.shrunk.*")
@@ -115,16 +116,7 @@ def secrets_to_withhold(
         code = stored_code(run)
         if (version := tuple(file.sha256 for file in code)) not in sources:
             sources[version] = _public_source(run)
-        own = [str(start.get(name) or "") for start in starts for name in ("address", "folder", "home")]
-        own += [str(Path(start["folder"]).parent) for start in starts if start.get("folder")]
-        own += [*map(str, folders_of(code)), *(file.original for file in code), sys.prefix, sys.executable]
-        names = {name: spec.get(name) for name in ("system", "workload", "workload_options", "seed")}
-        words = [
-            names,
-            [member[:2] for member in spec.get("members", ())],
-            [start.get("port") for start in starts],
-        ]
-        vocabulary = Vocabulary([*sources[version], json.dumps(words).encode()], own)
+        vocabulary = _vocabulary(spec, starts, code, sources[version])
         withholding.add_settings(spec.get("settings") or {}, vocabulary)
         for start in starts:
             withholding.add_variables(start.get("environment") or {}, vocabulary)
@@ -133,6 +125,24 @@ def secrets_to_withhold(
         known = [*tested, *built_in_sources([]), *(text for texts in sources.values() for text in texts)]
         withholding.add_journals(top, Vocabulary(known))
     return secrets
+
+
+def _vocabulary(
+    spec: dict[str, Any], starts: list[dict[str, Any]], code: Sequence[SourceFile], sources: list[bytes]
+) -> Vocabulary:
+    """Return what is harmless in a run: its source, and the places and options that its record names."""
+    paths = [Path(start[name]) for start in starts for name in ("folder", "home") if start.get(name)]
+    paths += [*(Path(file.original) for file in code), Path(sys.executable)]
+    own = {str(folder) for path in paths for folder in (path, *path.parents)}
+    own |= {str(start.get("address") or "") for start in starts}
+    named = [
+        [spec.get(name) for name in ("system", "workload", "workload_options", "seed", "hosts")],
+        [value for name, value in (spec.get("settings") or {}).items() if name.startswith("server.")],
+        [member[:2] for member in spec.get("members", ())],
+        [start.get("port") for start in starts],
+        sorted(own),
+    ]
+    return Vocabulary([*sources, json.dumps(named, ensure_ascii=False).encode(errors="replace")], own)
 
 
 def _public_source(run: Path) -> list[bytes]:

@@ -35,8 +35,8 @@ _SETTINGS = re.compile(rb'"settings": ?(\[\s*"(?:[^"\\]|\\.|",\s*")*"\s*\])')
 class Withholding:
     """Adds to `secrets` the values that are not known to be harmless, except those with a `shared` name.
 
-    A store that `stays_with_checkout`, as that of a CI job does, also keeps the settings that are committed
-    in a campaign's or a job's file. The next night needs them to replay its findings.
+    A store that `stays_with_checkout`, as that of a CI job does, also keeps the values that are committed
+    in a campaign's, a job's or a compose file. The next night needs them to replay its findings.
     """
 
     def __init__(self, secrets: Secrets, shared: Collection[str], *, stays_with_checkout: bool) -> None:
@@ -79,7 +79,7 @@ class Withholding:
                 unknown = (
                     [piece] if is_secret and _may_be_password(piece) else vocabulary.unknown_words(piece)
                 )
-                if unknown and not (is_setting and not is_secret and self._is_committed(piece)):
+                if unknown and not (not is_secret and self._is_committed(piece)):
                     parts.append((piece, unknown))
         if parts:
             pieces, words = [piece for piece, _ in parts], [word for _, words in parts for word in words]
@@ -112,7 +112,11 @@ def withhold_in_document(file: Path, secrets: Secrets) -> None:
     def visit(part: Any, key: str = "") -> Any:
         if isinstance(part, list):
             return [visit(each, key) for each in part]
-        if isinstance(part, str) and key in ("command", "prepare"):  # here a plain word is no name of ours
+        if isinstance(part, str) and key in (
+            "command",
+            "first_command",
+            "prepare",
+        ):  # here a plain word is no name of ours
             return secrets.mask(part)
         if not isinstance(part, dict):
             return part

@@ -65,8 +65,8 @@ class Withheld(Struct, kw_only=True):
             yield f"Masked: the secret{'s' * (len(gone) > 1)} {', '.join(gone)}."
         if values := sorted(self.values):
             yield (
-                f"Withheld, because it may be a secret: the value of {', '.join(values)}. To pass on a "
-                f"value, give this command an option such as `--share {values[0]}`."
+                f"Withheld, because it may be a secret: the value of {', '.join(values)}. An option such as "
+                f"`--share {values[0]}` lets splitbrain pass on a value."
             )
         if self.left:
             yield (

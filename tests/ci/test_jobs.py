@@ -169,7 +169,7 @@ def test_a_program_gets_its_interpreter_or_is_built(written):
     text, warnings = written("gitlab", "./binary", "--setup", "make: #1", "--", "--workload", "broadcast")
     commands = commands_of("gitlab", text)
     assert (commands[1], warnings) == ("make: #1", "")
-    assert " --workload broadcast || " in commands[4]
+    assert " --workload broadcast || " in commands[5]
 
 
 def test_a_run_that_would_be_refused_is_told_now(written):

@@ -32,6 +32,7 @@ COMMANDS = {
     "replay": "replay.json",
     "report": "store/clock/latest",
     "run": SIMULATED,
+    "runs pack": "",
     "serve": "",
     "shrink": "replay.json --runs 1",
     "sql": "sqlite:",
@@ -78,7 +79,7 @@ def test_an_input_or_a_strangers_file_is_refused_and_unchanged(name, flag, targe
     if target == "replay.json" and target not in COMMANDS[name] and flag == "--output":
         target = "plan.toml"
     monkeypatch.setattr("splitbrain.backends.hosts.made.lasting._check_machine", lambda: None)
-    if name in ("report", "serve"):
+    if name in ("report", "runs pack", "serve"):
         fail_once()
     for file in ("notes.toml", "notes.jsonl"):
         Path(file).write_text('{"version": 1, "my": "notes"}\n')

@@ -20,3 +20,9 @@ def test_the_code_that_forms_the_cluster_is_quoted_and_not_run(tmp_path):
     (tmp_path / "mine.py").write_text("\n".join(lines))
     (tmp_path / "mine.toml").write_text('port = 1\n[form]\nrun = "join"\n\n[read]\nrun = "get"\n')
     assert forming_code(tmp_path) == [*method, "[form]", 'run = "join"']
+
+
+def test_only_the_tested_class_and_its_bases_form_the_cluster(tmp_path):
+    source = "class One: pass\nclass Many(One):\n    def form(self): pass\nclass More(Many): pass\n"
+    (tmp_path / "adapters.py").write_text(source)
+    assert (forming_code(tmp_path, "One"), forming_code(tmp_path, "More")) == ([], ["def form(self): pass"])

@@ -105,7 +105,8 @@ def test_each_bug_of_the_queue_breaks_its_property(namespaces, tmp_path, conclus
     assert kinds(verdict) - ({"MUTEX"} if kind == "DUP" else set()) == {kind}  # it runs again, unlocked
     assert_verified(tmp_path, verdict)
     assert splitbrain("report", verdict["run"], "--issue", "issue", folder=tmp_path).returncode == 0
-    assert "tiny_queue.py worker1 127.0.0.1\n" in (tmp_path / "issue/issue.md").read_text()  # the broker's
+    broker = json.loads((tmp_path / "issue/nodes/broker/start.json").read_text())["address"]
+    assert f"tiny_queue.py worker1 {broker}) &" in (tmp_path / "issue/issue.md").read_text()
 
 
 @pytest.mark.slow

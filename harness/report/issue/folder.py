@@ -175,7 +175,7 @@ def _material(
         verdict=verdict,
         functions=_functions(run),
         starts=starts,
-        forming=forming_code(run.path / (CODE if record.code else ADAPTER)),
+        forming=forming_code(run.path / (CODE if record.code else ADAPTER), _class_of(record.spec.system)),
         logs=logs,
         real_story=None if any(logs.values()) else story_of(replace(verdict, run=str(run.path)), violation),
         recurrence=recurrence,
@@ -219,6 +219,13 @@ def _attach(record: RunRecord, target: Path) -> Iterator[tuple[str, str]]:
     )
     if any(target.glob("nodes/*/node.log")):
         yield "nodes/*/node.log", "the whole log of each node"
+
+
+def _class_of(system: str) -> str:
+    from importlib.metadata import entry_points
+
+    built_in = (point.attr for point in entry_points(group="splitbrain.servers", name=system))
+    return next(built_in, system.rpartition(":")[2])
 
 
 def _built_in_adapter(system: str) -> Path | None:
@@ -328,11 +335,13 @@ def _starts(run: RunDirectory, record: RunRecord) -> dict[str, dict[str, Any]]:
         start["place"] = places[node]
         start["uses_code"] = HERE in json.dumps(start)
         start["shown_files"] = {shown(path): shown(content) for path, content in start["files"].items()}
-        commands = [*([*environment, *words] for words in start.get("prepare", ())), start["words"]]
-        *start["prepared"], start["shown"] = (
-            f"(cd {places[node]}/data && {shown(shlex.join(words))})" for words in commands
+        first = start.get("first_command", start["command"])  # earlier releases kept only that of a restart
+        *start["prepared"], start["shown"], again = (
+            f"(cd {places[node]}/data && {shown(shlex.join([*environment, *words]))})"
+            for words in (*start.get("prepare", ()), first, start["command"])
         )
         start["shown"] += " &"
+        start["shown_restart"] = f"{again} &" if first != start["command"] else ""
     return portable
 
 

@@ -14,6 +14,7 @@ compose project, and one whose load is the user's own command.
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -50,6 +51,7 @@ MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12
 MAX_FAULTS_IN_TITLE = 2
 WIDTH = 110
+INSTALLED_FOLDER = re.compile(r"/(usr|opt)/[\w./*-]+")
 OWN_NETWORK = "unshare --map-current-user --net --keep-caps"
 SYMPTOMS = {
     "LIVE": "never serves again",
@@ -269,6 +271,8 @@ def _describe_starts(material: Material) -> Iterator[str]:
             opening = f"Before its first start, {node} is prepared with:"
         elif part.what == "started":
             opening = f"{node} is started with:"
+        elif part.what == "restarted":
+            opening = f"After a crash, {node} is started again with:"
         else:
             opening = f"{node} has the file {code(part.file)}:"
         yield f"{opening}\n\n{block(part.text.splitlines())}"
@@ -286,6 +290,11 @@ def _describe_place(starts: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
     lines = [f"mkdir {PLACE} && mkdir -p {' '.join(folders)}"]
     if any(start["uses_code"] for start in nodes):
         lines.append(f"cp -r code {PLACE}")
+    patterns = dict.fromkeys(pattern for start in nodes for pattern in start.get("path", ()))
+    if installed := " ".join(filter(INSTALLED_FOLDER.fullmatch, patterns)):
+        lines.append(f'for folder in {installed}; do PATH="$PATH:$folder"; done')
+    if any(start["user"] for start in nodes):
+        yield "Run the commands below as an ordinary user: the test did not run the server as root."
     if addresses:
         yield (
             "The nodes keep the addresses that they had in the test. This opens a shell with a network of "
@@ -365,7 +374,7 @@ def _describe_answer(event: WitnessEvent) -> str:
         return clock(event.end_time)
     if event.error:
         when = f"{clock(event.end_time)}, " if event.end_time else ""
-        return f"{when}{'failed' if event.failed else 'outcome unknown'}: {code_in_table(event.error)}"
+        return f"{when}{'failed' if event.failed else 'error'}: {code_in_table(event.error)}"
     return "failed or timed out"
 
 

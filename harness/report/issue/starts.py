@@ -24,7 +24,7 @@ class StartPart:
 
     node: str
     address: str
-    what: Literal["prepared", "started", "file"]
+    what: Literal["prepared", "started", "restarted", "file"]
     text: str
     file: str = ""
     alike: list[str] = field(default_factory=list)
@@ -53,7 +53,7 @@ def distinct_parts(nodes: Sequence[str], starts: Mapping[str, Mapping[str, Any]]
         for part in _parts_of(node, starts.get(node, {})):
             if not any(earlier.take_in(part) for earlier in shown):
                 shown.append(part)
-    return sorted(shown, key=lambda part: ("file", "prepared", "started").index(part.what))
+    return sorted(shown, key=lambda part: ("file", "prepared", "started", "restarted").index(part.what))
 
 
 def _parts_of(node: str, start: Mapping[str, Any]) -> Iterator[StartPart]:
@@ -65,3 +65,5 @@ def _parts_of(node: str, start: Mapping[str, Any]) -> Iterator[StartPart]:
     if start["prepared"]:
         yield StartPart(node, address, "prepared", "\n".join(start["prepared"]))
     yield StartPart(node, address, "started", start["shown"])
+    if restart := start.get("shown_restart"):
+        yield StartPart(node, address, "restarted", restart)

@@ -39,18 +39,28 @@ CALLS = {
 SETTINGS = ("error", "delay", "offset", "rate", "every")
 
 
-def forming_code(adapter: Path) -> list[str]:
+def forming_code(adapter: Path, tested: str = "") -> list[str]:
     """Return the source lines with which the adapter in a folder joins its nodes into a cluster.
 
-    These are its `form` methods or tables. The files are only parsed, and not run.
+    These are its `form` methods or tables. A file may have several adapters, so if it has the class that was
+    `tested`, only that and its bases count. The files are only parsed, and not run.
     """
-    lines = []
+    classes: list[tuple[ast.ClassDef, str]] = []
     for file in sorted(adapter.rglob("*.py")):
         with suppress(SyntaxError, ValueError):
             source = file.read_text(encoding="utf-8")
-            for node in ast.walk(ast.parse(source)):
-                if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and _forms(node):
-                    lines += dedent(ast.get_source_segment(source, node, padded=True) or "").splitlines()
+            classes += [
+                (node, source) for node in ast.walk(ast.parse(source)) if isinstance(node, ast.ClassDef)
+            ]
+    bases = {node.name: [ast.unparse(base).rpartition(".")[2] for base in node.bases] for node, _ in classes}
+    used = [tested] if tested in bases else [*bases]
+    for name in used:
+        used.extend(base for base in bases.get(name, ()) if base not in used)
+    lines = []
+    for node, source in classes:
+        for method in node.body if node.name in used else ():
+            if isinstance(method, ast.FunctionDef | ast.AsyncFunctionDef) and _forms(method):
+                lines += dedent(ast.get_source_segment(source, method, padded=True) or "").splitlines()
     for file in sorted(adapter.rglob("*.toml")):
         source = file.read_text(encoding="utf-8", errors="replace")
         for table in re.findall(r"^\[\[?(?:[\w.-]+\.)?form\].*?(?=^\[|\Z)", source, re.MULTILINE | re.DOTALL):
