@@ -80,12 +80,16 @@ def project(request, tmp_path, monkeypatch, pauses):
     return Project(tmp_path, request.param, monkeypatch)
 
 
-@pytest.mark.slow
+@pytest.mark.parametrize(
+    "troubled", [pytest.param(1, marks=pytest.mark.slow), pytest.param(2, marks=pytest.mark.nightly)]
+)
 @pytest.mark.parametrize("found_in", [None, 0, 1, 2])
-def test_no_failures_in_three_nights_turn_a_found_bug_green(project, found_in):
-    """Each night has one failure or none, or saves nothing at all. A fourth, without any, follows."""
+def test_no_failures_in_three_nights_turn_a_found_bug_green(project, found_in, troubled):
+    """A troubled night has one failure, or saves nothing at all. A fourth night without any follows."""
     failures = [(), ("download",), ("cache",), ("artifact",), ("service",), ("cache", "artifact")]
     for number, nights in enumerate(product(failures, repeat=3)):
+        if sum(map(bool, nights)) != troubled:
+            continue
         each = Project(project.folder / str(number), project.provider, project.monkeypatch)
         codes = [each.night(finds=at == found_in, fails=fails) for at, fails in enumerate((*nights, ()))]
         if found_in is not None:

@@ -267,5 +267,7 @@ def test_the_page_of_a_finding_has_the_colour_and_the_reason_of_its_present_stat
     record_nights(copied, [Night(finding=finding.id, started="2026-01-01T00:00:00Z", change="returned")])
     assert '"word unknown">returned, known' in Site(copied).page(f"/finding/{finding.id}").text
     assert main(["findings", "fixed", finding.id, "--by=4fe1c22", "--store", str(copied)]) == 0
+    assert "ticket 12" not in Site(copied).page(f"/finding/{finding.id}").text
+    assert main(["findings", "fixed", finding.id, "--by=4fe1c22", "--why=a lock", f"--store={copied}"]) == 0
     page = Site(copied).page(f"/finding/{finding.id}").text
-    assert re.search(r'"word valid">fixed by 4fe1c22 on [\d-]+ \(ticket 12\)', page)
+    assert re.search(r'"word valid">fixed by 4fe1c22 on [\d-]+ \(a lock\)', page)
