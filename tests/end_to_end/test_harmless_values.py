@@ -79,16 +79,57 @@ def unpacked(content):
 
 
 def leaks(*places):
-    content = """f"{node.folder} {node.address.replace('.', ',')}" """
-    Path("talker.py").write_text(f"{ADAPTER}\n    def files(self, node): return {{'db.conf': {content}}}\n")
+    files = [file for place in map(Path, places) for file in (place, *place.rglob("*")) if file.is_file()]
+    contents = {str(file): unpacked(file.read_bytes()) for file in files}
+    assert contents
+    return {
+        (secret, name)
+        for name, content in contents.items()
+        for secret in SECRETS
+        if any(form in content for form in forms_of(secret))
+    }
+
+
+def splitbrain(*words):
+    return call(words, json_output=False)
+
+
+@pytest.fixture
+def talker(tmp_path, monkeypatch):
+    """Return a function that runs the project's test, in a shell that has the variables."""
+    (project := tmp_path / "shop").mkdir()
+    monkeypatch.chdir(project)
+    splitbrain("init", "mydb.py")
+    server = Path("mydb_server.py")
+    losing = '            elif int(new) % 5 == 0:\n                return self.answer(200, "")\n'
+    text = server.read_text().replace("\nlock = Lock()", f"{CHATTER}lock = Lock()")
+    Path("talker.py").write_text(ADAPTER)
+
+    def run(*words, is_broken=True):
+        server.write_text(text.replace("\n            else:\n", f"\n{losing * is_broken}            else:\n"))
+        settings = SETTINGS | {"mode": "hasty", "workers": 4}
+        quick = ("--on=local", "--faults=none", "--time-limit=2", "--rate=50", "--seed=1")
+        words = words or (
+            "run",
+            "./talker.py:Talker",
+            *quick,
+            *(f"--setting={n}={v}" for n, v in settings.items()),
+        )
+        with monkeypatch.context() as shell:
+            for name, (value, _) in {**VARIABLES, "LEVEL": ("iNFO", "")}.items():
+                shell.setenv(name, value)
+            return splitbrain(*words, "--junit", "junit.xml")
+
+    return run
+
+
+def test_no_value_leaves_unless_it_is_harmless_and_a_replay_asks_for_exactly_those(
+    talker, tmp_path, monkeypatch
+):
+    talker(is_broken=False)
     assert talker().code == 1
     assert {secret for secret, _ in leaks("store")} >= set(SECRETS[2:])
-    splitbrain(
-        "report",
-        "store/talker/latest",
-        "--issue",
-        "issue",
-    )
+    splitbrain("report", "store/talker/latest", "--issue", "issue")
     assert splitbrain("serve", "--html", "pages").code == 0
     Path("runs.xml").write_text(splitbrain("runs", "--format", "junit").out)
     assert leaks("issue", "pages", "junit.xml", "runs.xml") == set()
@@ -135,8 +176,8 @@ def test_a_night_keeps_a_setting_only_if_it_is_committed(talker):
 
 
 def test_the_steps_of_an_issue_start_a_server_that_changes_its_folder(talker, tmp_path):
-    files = "    def files(self, node):\n        return {\"db.conf\": f\"{node.folder} {node.address.replace('.', ',')}\"}\n"
-    Path("talker.py").write_text(f"{ADAPTER}\n{files}")
+    content = """f"{node.folder} {node.address.replace('.', ',')}" """
+    Path("talker.py").write_text(f"{ADAPTER}\n    def files(self, node): return {{'db.conf': {content}}}\n")
     assert talker().code == 1
     splitbrain("report", "store/talker/latest", "--issue", "issue")
     text = Path("issue/issue.md").read_text().replace("/tmp/cluster", str(tmp_path / "cluster"))
