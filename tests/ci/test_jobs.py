@@ -7,11 +7,12 @@ import subprocess
 import sys
 from importlib import metadata
 from pathlib import Path
+from random import Random
 
 import pytest
 import yaml
 
-from splitbrain.campaign.ci.jobs import MASK, RESTORE, STORE
+from splitbrain.campaign.ci.jobs import GITLAB_BYTES, MASK, RESTORE, STORE
 from splitbrain.main import main
 from tests.end_to_end.service import rule_that_applies
 
@@ -446,3 +447,16 @@ def test_a_job_installs_a_library_that_has_the_name_of_the_adapters_file(capsys)
     Path("click.py").write_text(SERVER)
     assert main(["ci", "github", "./click.py:Db", *INSTALL, "--output", "-"]) == 0
     assert " click==" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("size", "kept"), [(10, STORE), (5000, f"large-{STORE}")])
+def test_a_store_that_is_too_large_for_gitlab_stays_out_of_the_artifact(written, tmp_path, size, kept):
+    job = yaml.safe_load(written("gitlab", "raft").out)["splitbrain"]
+    (tmp_path / STORE).mkdir()
+    (tmp_path / STORE / "history").write_bytes(Random(0).randbytes(size))
+    script = job["after_script"][-1].replace(str(GITLAB_BYTES), "1000")
+    subprocess.run(["bash", "-eo", "pipefail", "-c", script], cwd=tmp_path, check=True)
+    assert (tmp_path / kept / "history").exists()
+    assert all(kept in cache["paths"] for cache in job["cache"])
+    subprocess.run(["sh", "-ec", job["script"][1]], cwd=tmp_path, check=True)
+    assert (tmp_path / STORE / "history").exists()
