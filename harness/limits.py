@@ -60,6 +60,8 @@ JOBS = Limit("worker processes", 1_024)
 NESTING = Limit("nesting", 100, "levels")
 """This holds for an entry of a history, a plan and a campaign file."""
 DIGITS = Limit("digits in a number", 4_000)
+FIELDS = Limit("different fields in a log", 1_000)
+"""An object whose members have over 100 different names counts as one field, and is read as one value."""
 LINE = Limit("one line or entry of a history", 64 * MEGABYTE, "MB")
 """A JSON array or an EDN vector on one line may be longer."""
 UNPACKED = Limit("the unpacked size of a packed history", 4_096 * MEGABYTE, "MB")

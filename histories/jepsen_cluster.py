@@ -106,7 +106,7 @@ def cluster_in_log(log: Path) -> Cluster | None:
 
 
 def _whole(log: Path) -> Iterator[bytes]:
-    with suppress(OSError, HistoryError), Source(log) as source:
+    with suppress(OSError, HistoryError), Source(log, is_only_shown=True) as source:
         yield from (block.text for block in source.blocks())
 
 

@@ -75,7 +75,7 @@ def _in_records(history: History, log: Log, path: str, indices: Sequence[int]) -
 def _blocks(file: Path) -> Iterator[Block]:
     with suppress(HistoryError, OSError):
         if file.is_file():  # a pipe would block
-            with Source(file) as source:
+            with Source(file, is_only_shown=True) as source:
                 yield from source.blocks()
 
 

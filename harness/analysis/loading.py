@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 from splitbrain.histories import History, HistoryError, Names, read_history
 from splitbrain.histories.errors import OuterFields
 from splitbrain.histories.readers.names import joined
-from splitbrain.histories.reading import read_entries, read_files, read_log
+from splitbrain.histories.reading import log_with_notes, read_entries, read_files, read_log
 
 from ..errors import UsageError
 from ..store.recognise import is_run
@@ -87,6 +87,11 @@ def load_log(path: Path, options: CheckOptions) -> Log:
         data_types=_data_types(options),
         max_memory_mb=options.max_memory,
     )
+
+
+def load_with_notes(history: History, options: CheckOptions) -> Log | None:
+    """Return the log of a history in the native format, if its extra fields may explain a violation."""
+    return log_with_notes(history, names_in(options), _data_types(options))
 
 
 def interpreted(history: History, options: CheckOptions) -> History:
@@ -166,7 +171,15 @@ def names_in(options: CheckOptions) -> Names:
             raise UsageError(
                 f"The saved description of the log's fields (--reading) is malformed: {error}."
             ) from error
-    return Names(joined(options.fields), dict(options.words), options.ignore, options.null, reading)
+    return Names(
+        joined(options.fields),
+        dict(options.words),
+        options.ignore,
+        options.null,
+        reading,
+        options.unclear_lines,
+        options.unclear_words,
+    )
 
 
 def _data_types(options: CheckOptions) -> list[tuple[str, ...]]:

@@ -82,6 +82,8 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
             never = f"{never} {ECHOES}".lstrip()
     elif _is_never_changed(history, (valid.certificate or {}).get("initial", model.initial)):
         untested = "No write is known to have taken effect"
+    elif is_built_in(type(model)) and _has_no_value(history, (valid.certificate or {}).get("initial")):
+        untested = "No operation has a value"
     elif is_built_in(type(model)) and _reads_only_other_keys(history):
         untested = "No key was both written and read"
     elif len(history) > 1 and _has_no_total_to_compare(history, model, valid):
@@ -198,6 +200,19 @@ def _reads_only_other_keys(history: History) -> bool:
                 if place in written and place in read:
                     return False
     return bool(written) and not history.versions
+
+
+def _has_no_value(history: History, initial: Any) -> bool:
+    """Return whether there are writes, but all values and results are missing, as if none had been logged."""
+    if initial not in EMPTY or not (BLIND_WRITES - {"delete", "remove"}).intersection(history.functions):
+        return False
+
+    def is_missing(value: Any) -> bool:
+        return all(action[2] in EMPTY for action in value) if is_transaction(value) else value in (None, "")
+
+    is_read = [name not in BLIND_WRITES for name in history.functions]
+    results = compress(history.results, map(is_read.__getitem__, history.f))
+    return all(map(is_missing, history.values)) and all(map(is_missing, results))
 
 
 def _is_never_changed(history: History, initial: Any) -> bool:

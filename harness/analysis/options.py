@@ -32,6 +32,8 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
     "order": ("lines", "time", "clocks"),
     "numbers": ("exact", "text"),
     "missing": ("null", "unknown"),
+    "unclear_lines": ("read", "skip"),
+    "unclear_words": ("read", "skip"),
     "keyed": KEYED,
     "nil_reads": ("exact", "any"),
     "failed_cas": ("ignored", "observed"),
@@ -48,6 +50,8 @@ class CommonKeywords(TypedDict, total=False):
     order: Literal["lines", "time", "clocks"] | None
     numbers: Literal["exact", "text"] | None
     missing: Literal["null", "unknown"] | None
+    unclear_lines: Literal["read", "skip"] | None
+    unclear_words: Literal["read", "skip"] | None
     keyed: Keyed | None
     nil_reads: Literal["exact", "any"] | None
     failed_cas: Literal["ignored", "observed"] | None
@@ -79,7 +83,10 @@ class CheckKeywords(UntimedKeywords, total=False):
 
 KEYWORDS = tuple(CheckKeywords.__annotations__)
 
-READING = ("file_format", "fields", "words", "order", "numbers", "null", "missing", "ignore", "reading")
+READING = (
+    *("file_format", "fields", "words", "order", "numbers", "null", "missing", "ignore", "reading"),
+    *("unclear_lines", "unclear_words"),
+)
 """The options that a certificate records under `reading`.
 
 It has separate fields for the rest of `REMEMBERED`.
@@ -129,6 +136,8 @@ class CheckOptions:
     reading: str | None = None
     """The text of the file that `--reading` names, so that a certificate needs no other file."""
     max_staleness: float | None = None
+    unclear_lines: Literal["read", "skip"] | None = None
+    unclear_words: Literal["read", "skip"] | None = None
 
     def __post_init__(self) -> None:
         if self.sensitivity and self.max_staleness:

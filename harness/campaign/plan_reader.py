@@ -9,7 +9,8 @@ import os
 import re
 from typing import TYPE_CHECKING, Any
 
-from msgspec import structs
+from msgspec import ValidationError, convert, structs
+from msgspec.inspect import FloatType, IntType, StructType, type_info
 from msgspec.structs import fields, replace
 
 from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, SSH, STEPS, can, is_simulated
@@ -77,6 +78,7 @@ def read_plan(path: Path) -> tuple[CampaignPlan, tuple[Test, ...]]:
     reader = _Reader(path, text, document)
     try:
         _read_durations(document)
+        _read_quoted_numbers(document, type_info(CampaignPlan))
         check_values(document, "")
         plan = from_json(CampaignPlan, document, "")
     except MisfitError as error:
@@ -95,6 +97,19 @@ def _read_durations(document: dict[str, Any]) -> None:
         text = table.get(key)
         if isinstance(text, str) and (seconds := seconds_in(text)) is not None:
             table[key] = seconds if text.rstrip()[-1:].isdigit() else seconds / unit
+
+
+def _read_quoted_numbers(table: dict[str, Any], schema: Any) -> None:
+    """Replace a text such as "7" by its number, for each key that takes a number."""
+    for key in schema.fields:
+        value = table.get(key.encode_name)
+        kinds = getattr(key.type, "types", [key.type])
+        if isinstance(value, list) and isinstance(entry := getattr(key.type, "item_type", None), StructType):
+            for each in (each for each in value if isinstance(each, dict)):
+                _read_quoted_numbers(each, entry)
+        elif isinstance(value, str) and any(isinstance(kind, IntType | FloatType) for kind in kinds):
+            with contextlib.suppress(ValidationError):
+                table[key.encode_name] = convert(value.strip(), int | float, strict=False)
 
 
 class _Reader:

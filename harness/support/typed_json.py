@@ -108,13 +108,14 @@ def load_text(path: Path, what: str, limit: Limit = limits.SETTINGS) -> str:
         ) from error
     if len(data) > limit.most:
         raise UsageError(f"{what} {path} is too large: {limit.exceeded()}.")
+    decoder = Decoder()
     try:
-        return Decoder().in_utf8(bytes(data)).decode().replace("\r\n", "\n").replace("\r", "\n")
-    except UnicodeDecodeError as error:
-        line = error.object.count(b"\n", 0, error.start) + 1
-        raise UsageError(
-            f"{what} {path} can't be read: line {line} is not UTF-8; save it as UTF-8."
-        ) from error
+        converted = decoder.in_utf8(bytes(data))
+    except UnicodeError as error:
+        raise UsageError(f"{what} {path} can't be read: it is UTF-16, and damaged.") from error
+    if decoder.stray_line:
+        raise UsageError(f"{what} {path} can't be read: line {decoder.stray_line} is {decoder.complaint}.")
+    return converted.decode().replace("\r\n", "\n").replace("\r", "\n")
 
 
 def load_json(path: Path, what: str) -> Any:

@@ -33,6 +33,7 @@ disagreement is the very bug that we look for. It may only order the suggestions
     log.py             all of these in order: `Log`
     quoting.py         the lines of a witness, as the log has them
     further_fields.py  the few extra fields in the native format that may affect the verdict
+    notes.py           the questions about the others, if they would explain a violation away
 
 `analysis/interpretations/fields.py` asks the user the questions that remain.
 """

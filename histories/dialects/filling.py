@@ -7,11 +7,14 @@ from collections import defaultdict
 from itertools import count, islice
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.limits import FIELDS
+
 from ..coded import Coded, keys_of
 from ..columns import column, picked
+from ..readers.cells import Ambiguous, DecimalMarks
 from ..readers.dates import Dates, is_date
-from .opening import Fields, opened
-from .records import Table
+from .opening import CrowdedError, Fields, Shapes, is_within, opened, too_many_fields
+from .records import Members, Table
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Sequence
@@ -47,6 +50,8 @@ class _Growing:
             self._values.extend(batch.values)
         else:
             known = self._known
+            if bool in batch.kinds:  # Python holds True and 1 equal, and another batch may have the number
+                keys = [(bool, key) if type(key) is bool else key for key in keys]
             if len(known) > MAX_REMEMBERED:
                 known.clear()
             new = {key: value for key, value in zip(keys, batch.values, strict=True) if key not in known}
@@ -72,6 +77,8 @@ class Filling:
         self._layouts = _Growing()
         self._columns: dict[str, _Growing] = defaultdict(_Growing)
         self._late: list[tuple[range, str]] = []
+        self._shapes = Shapes()
+        self.decimal_marks = DecimalMarks()
 
     def __len__(self) -> int:
         return len(self._lines)
@@ -86,7 +93,7 @@ class Filling:
             finally:
                 if batch:
                     lines, objects = zip(*batch, strict=True)
-                    self.add(source, lines, Fields.of(objects))
+                    self.add(source, lines, Fields.of(objects, source))
             if not batch:
                 return
 
@@ -94,12 +101,36 @@ class Filling:
         """Add a batch of records, and return the different lists of paths that they have."""
         if not self.sources or self.sources[-1][1] != source:
             self.sources.append((len(self), source))
-        layouts, columns = opened(fields)
+        layouts, columns = self._opened(source, fields)
+        if len(self._columns.keys() | columns.keys()) > FIELDS.most:
+            raise too_many_fields(source)
         self._layouts.add(len(self), layouts)
         for path, cells in columns.items():
             self._columns[path].add(len(self), cells)
         self._lines.extend(lines)
         return layouts.distinct()
+
+    def _opened(self, source: str, fields: Fields) -> Fields:
+        while True:
+            try:
+                return opened(fields, self._shapes)
+            except CrowdedError as crowded:
+                if crowded.path in self._shapes.enums:
+                    raise too_many_fields(source) from crowded
+                self._close(crowded.path)
+
+    def _close(self, path: str) -> None:
+        """Make a field one value in the earlier records too, so that it doesn't matter where a batch ends."""
+        self._shapes.close(path)
+        if path not in self._columns:
+            return
+        cells = {each: own.whole(len(self)) for each, own in self._columns.items() if is_within(each, path)}
+        objects = Table(self.sources, self._lines, Coded.same((), len(self)), cells).column(path)
+        whole = [objects[at] if type(cell) is Members else cell for at, cell in enumerate(cells[path])]
+        for each in cells.keys() - self._shapes.dotted:
+            del self._columns[each]
+        self._columns[path] = _Growing()
+        self._columns[path].add(0, Coded.of(whole))
 
     def add_field(self, path: str, cells: Sequence[Any]) -> None:
         """Give a further field to the latest records, as many as there are cells. None has it yet."""
@@ -115,6 +146,11 @@ class Filling:
             longer = layouts.at(places).map(lambda paths, last=path: (*paths, last))  # type: ignore[misc]
             layouts = Coded.merged(len(self), [(column(range(len(self))), layouts), (places, longer)])
         cells = {path: growing.whole(len(self)) for path, growing in self._columns.items()}
+        if self._shapes.closed:
+            layouts = layouts.map(lambda paths: tuple(filter(cells.__contains__, paths)))
+        if self.decimal_marks.are_needed:
+            settled = self.decimal_marks.settled
+            cells |= {path: own.map(settled) for path, own in cells.items() if Ambiguous in own.kinds}
         self._layouts = _Growing()
         self._columns.clear()
         return Table(self.sources, self._lines, layouts.unified(), cells)

@@ -42,8 +42,8 @@ def guess_key(guess: Guess) -> None:
     if reads and writes:
         for path in guess.of_requests(free):
             if _may_be_key_despite_its_name(guess, path, reads):
-                guess.questions.append(_whether_it_is_a_key(guess, path, ()))
-            if not _may_be_key(guess, path, reads, writes):
+                guess.questions.append(whether_it_is_a_key(guess, path, ()))
+            if not may_be_key(guess, path, reads, writes):
                 continue
             keys = guess.reading.fields("key")
             agrees = _agreement(guess, path, reads)
@@ -58,7 +58,7 @@ def guess_key(guess: Guess) -> None:
                     guess.questions.append(_whether_it_is_no_key(guess, path, keys))
             elif not _changes_with_every_write(guess, path, guess.of_kind("write") or writes):
                 is_likely = sum(agrees) >= MIN_AGREEMENT * len(agrees) or agrees.count(False) <= 1
-                guess.questions.append(_whether_it_is_a_key(guess, path, keys, is_unlikely=not is_likely))
+                guess.questions.append(whether_it_is_a_key(guess, path, keys, is_unlikely=not is_likely))
 
 
 def _is_named_like_key(guess: Guess, path: str) -> bool:
@@ -98,7 +98,7 @@ def _changes_with_every_write(guess: Guess, path: str, writes: Calls) -> bool:
     return len(set(together(*columns).distinct())) == len(writes)
 
 
-def _whether_it_is_a_key(
+def whether_it_is_a_key(
     guess: Guess, path: str, others: Sequence[str], *, is_unlikely: bool = False
 ) -> Question:
     name = guess.table.short_name(path)
@@ -133,7 +133,7 @@ def _whether_it_is_no_key(guess: Guess, path: str, others: Sequence[str]) -> Que
     return Question(path, Choice(fields=(("key", option),)), (alternative,))
 
 
-def _may_be_key(guess: Guess, path: str, reads: Calls, writes: Calls) -> bool:
+def may_be_key(guess: Guess, path: str, reads: Calls, writes: Calls) -> bool:
     if guess.table.is_opened(path) or (BOOKKEEPING.fits(path) and not LIKE_KEY.fits(path)):
         return False
     read = guess.asked(path, reads).distinct()

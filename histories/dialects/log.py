@@ -21,6 +21,7 @@ from .guess_values import guess_values
 from .leftovers import ask_about_leftovers, ask_about_results
 from .log_levels import read_calm_levels_as_success
 from .missing_fields import ask_about_missing_fields
+from .notes import questions_about_notes
 from .reading import ANY
 from .replaced import make_checkable
 from .rivals import ask_about_rivals
@@ -135,6 +136,10 @@ class Log:
         """Return the questions about the unchecked results of some functions, named as models name them."""
         return [] if self.is_native else self._still_open(ask_about_results(self._guess, dropped))
 
+    def questions_about_notes(self) -> list[Question]:
+        """Return the questions about the fields that the native format takes for notes."""
+        return self._still_open(questions_about_notes(self._guess)) if self.is_native else []
+
     def asking_also(self, questions: Sequence[Question]) -> Log:
         """Return the same log with further open questions."""
         log = copy(self)
@@ -173,7 +178,9 @@ class Log:
 
     def _in_order_of_entries(self) -> History:
         table = self.table
-        translation = Translation(table, self.reading, self._data_types, is_log=self.format == "log")
+        translation = Translation(
+            table, self.reading, self._data_types, skips_unclear=self.names.unclear_lines == "skip"
+        )
         timeline = translation.timeline
         invocations, completions = translation.entries()
         written = drafted(self.source, timeline, invocations, completions)

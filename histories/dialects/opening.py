@@ -9,6 +9,9 @@
 
 An object keeps its own column too, since it may be a value. That has only the names of its `Members`, unless
 one of them was rewritten.
+
+Each column is as long as the log. So an object whose members keep getting new names, as in {"user7": 7}, is one
+value in all records, and `Shapes` notices that.
 """
 
 from __future__ import annotations
@@ -19,18 +22,23 @@ from functools import partial
 from itertools import chain, repeat
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.limits import FIELDS
+
 from ..coded import Coded, combined, first_given
+from ..errors import HistoryError
 from . import vocabulary
 from .records import Members
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
 MAX_DEPTH, MAX_MEMBERS, MAX_ARGUMENTS = 4, 40, 5
 """Limits on the nested objects and lists of a record whose members become fields of their own.
 
 A deeper or larger object, or a longer list, is treated as a single value.
 """
+MAX_NAMES, MAX_NAMES_BELOW = 100, 500
+"""In a whole log, an object may have so many different names, and so many at all its depths, to be opened."""
 URL_NAMES = frozenset({"url", "URL", "Url", "uri", "URI", "Uri"})
 URL = re.compile(r"(?:\w+://[^/]*)?(/[^?#]*)")
 RUST_RESULT = re.compile(r"(?P<variant>Ok|Err)\((?:Some\((?P<some>.+)\)|(?P<plain>.+))\)")
@@ -44,11 +52,62 @@ class Fields(NamedTuple):
     columns: Mapping[Any, Coded[Any]]
 
     @classmethod
-    def of(cls, objects: Sequence[dict[Any, Any]]) -> Fields:
+    def of(cls, objects: Sequence[dict[Any, Any]], source: str = "") -> Fields:
         own_names = list(map(tuple, objects))
         layouts = Coded.by_keys(own_names, own_names)
         names = dict.fromkeys(chain.from_iterable(layouts.values))
+        if len(names) > FIELDS.most:
+            raise too_many_fields(source)
         return cls(layouts, {name: Coded.of(list(map(dict.get, objects, repeat(name)))) for name in names})
+
+
+def too_many_fields(source: str) -> HistoryError:
+    cure = "put the fields whose names keep changing into one object, or leave them out"
+    return HistoryError(source, None, f"{FIELDS.exceeded()}; {cure}")
+
+
+class CrowdedError(Exception):
+    """The objects in a field have too many different names to be opened."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+
+
+class Shapes:
+    """The names inside each field of a log, as far as it was read."""
+
+    def __init__(self) -> None:
+        self.closed: set[str] = set()
+        """The fields that are not opened."""
+        self.enums: set[str] = set()
+        """The fields whose own columns have only the names of variants."""
+        self.dotted: set[str] = set()
+        """The fields that only look as if they were inside another, since their names have dots."""
+        self._names: dict[str, set[Any]] = {}
+
+    def note(self, path: str, names: Iterable[Any]) -> None:
+        """Note the names inside a field. Raise `CrowdedError` if it, or the one around it, has too many."""
+        known = self._names.setdefault(path, set())
+        before = len(known)
+        known.update(names)
+        if len(known) > MAX_NAMES:
+            raise CrowdedError(path)
+        if len(known) > before:
+            outermost = min((each for each in self._names if is_within(path, each)), key=len)
+            if (
+                sum(len(own) for each, own in self._names.items() if is_within(each, outermost))
+                > MAX_NAMES_BELOW
+            ):
+                raise CrowdedError(outermost)
+
+    def close(self, path: str) -> None:
+        self.closed.add(path)
+        self._names = {each: names for each, names in self._names.items() if not is_within(each, path)}
+
+
+def is_within(path: str, outer: str) -> bool:
+    """Return whether a field is another one, or lies inside it."""
+    return f"{path}.".startswith(f"{outer}.")
 
 
 class _Opened(NamedTuple):
@@ -59,20 +118,26 @@ class _Opened(NamedTuple):
     as_given: bool
 
 
-def opened(fields: Fields) -> Fields:
-    """Return the fields of some records together with all those inside them, by their paths."""
-    layouts, columns, _ = _open(fields, "", 0)
+def opened(fields: Fields, shapes: Shapes) -> Fields:
+    """Return the fields of some records together with all those inside them, by their paths.
+
+    Raises:
+        CrowdedError: a field has to be closed first.
+    """
+    layouts, columns, _ = _open(fields, "", 0, shapes)
     return Fields(layouts, columns)
 
 
-def _open(fields: Fields, prefix: str, depth: int) -> _Opened:
+def _open(fields: Fields, prefix: str, depth: int, shapes: Shapes) -> _Opened:
     columns: dict[str, Coded[Any]] = {}
     inner_layouts = {}
     as_given = True
     # A name with a dot may be the path of another field, which then overrules it.
-    has_dots = any("." in str(name) for name in fields.columns)
+    dotted = [name for name in fields.columns if "." in str(name)]
+    has_dots = bool(dotted)
+    shapes.dotted.update(() if prefix else dotted)
     for name, cells in fields.columns.items():
-        member = _open_member(name, cells, f"{prefix}{name}", depth, keeps_objects=has_dots)
+        member = _open_member(name, cells, f"{prefix}{name}", depth, shapes, keeps_objects=has_dots)
         for path, found in member.columns.items():
             columns[path] = first_given([found, columns[path]], len(found)) if path in columns else found
         if len(member.columns) > 1:
@@ -86,17 +151,21 @@ def _open(fields: Fields, prefix: str, depth: int) -> _Opened:
     return _Opened(combined(paths, fields.layouts, *inner_layouts.values()), columns, as_given)
 
 
-def _open_member(name: Any, given: Coded[Any], path: str, depth: int, *, keeps_objects: bool) -> _Opened:
+def _open_member(
+    name: Any, given: Coded[Any], path: str, depth: int, shapes: Shapes, *, keeps_objects: bool
+) -> _Opened:
     """Return the column of one member and those inside it. The layouts have only the latter."""
     cells = given
     if vocabulary.RESULT.exactly(path) and str in cells.kinds and any(map(_is_printed, cells.distinct())):
         cells = cells.map(lambda cell: _result_of_rust(cell) if _is_printed(cell) else cell)
-    if name not in URL_NAMES and not any(issubclass(kind, dict | list) for kind in cells.kinds):
+    is_plain = name not in URL_NAMES and not any(issubclass(kind, dict | list) for kind in cells.kinds)
+    if is_plain or path in shapes.closed:
         return _Opened(Coded.same((), len(cells)), {path: cells}, as_given=True)
     are_plain = _are_plain_objects(name, depth, cells)
     insides = cells.compact() if are_plain else cells.map(partial(_inside, name, depth))
+    shapes.note(path, chain.from_iterable(insides.values))
     members = Fields.of(insides.values)
-    inner = _open(members, f"{path}.", depth + 1)
+    inner = _open(members, f"{path}.", depth + 1, shapes)
     names = members.layouts.at(insides.codes).map(Members)
     is_stored = inner.as_given and not keeps_objects
     if is_stored and are_plain:
@@ -105,6 +174,7 @@ def _open_member(name: Any, given: Coded[Any], path: str, depth: int, *, keeps_o
     else:
         own = combined(partial(_own_cell, is_stored=is_stored), cells, insides, names)
         has_tags = any(map(_is_enum, cells.distinct(), insides.values))
+        shapes.enums.update([path] * has_tags)
     columns = {path: own} | {each: column.at(insides.codes) for each, column in inner.columns.items()}
     return _Opened(inner.layouts.at(insides.codes), columns, cells is given and not has_tags)
 

@@ -104,7 +104,7 @@ def _lines_of(path: str, numbers: set[int]) -> dict[int, str]:
                 for block in source.blocks():
                     lines: Sequence[bytes] = block.lines
                     for number in sorted(numbers.intersection(range(block.first, block.first + len(lines)))):
-                        found[number] = lines[number - block.first].decode(errors="replace").strip()
+                        found[number] = lines[number - block.first].decode().strip()
     return found
 
 

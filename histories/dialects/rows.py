@@ -1,6 +1,6 @@
 """`Rows`: the records of a log that are operations or events, with their values by our names.
 
-The other records are skipped here, with a remark, or refused if they look like operations.
+The other records are skipped here, with a remark, or asked about if they may be pieces of operations.
 """
 
 from __future__ import annotations
@@ -12,19 +12,21 @@ from typing import TYPE_CHECKING, Any
 from ..answers import TRANSFER
 from ..builder import NEMESIS
 from ..coded import Coded, combined, is_given, together
-from ..columns import counting, picked
-from ..errors import HOW_TO_CONVERT, Caveat, Doubt
+from ..columns import column, counting, picked
+from ..errors import HOW_TO_CONVERT, Caveat
 from ..readers.clients import Clients
+from ..readers.left_out import SKIP_OPTION, listed_lines, question
 from ..readers.spellings import Group, settle_spellings
 from . import vocabulary
 from .guess_frame import functions_of
 from .outcomes import ANSWERED, Outcomes
 from .reading import SKIP
 from .records import word_of
+from .vocabulary import MESSAGE
 
 if TYPE_CHECKING:
     from array import array
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from ..columns import Column
     from .layouts import Layout
@@ -73,12 +75,12 @@ class RowMaker:
     """Makes the rows of one log. Afterwards it has the `remarks` on them, and the names of the `clients`."""
 
     def __init__(
-        self, table: Table, reading: Reading, layout: Callable[[str], Layout], *, is_log: bool
+        self, table: Table, reading: Reading, layout: Callable[[str], Layout], *, skips_unclear: bool
     ) -> None:
         self._table = table
         self._reading = reading
         self._layout = layout
-        self._is_log = is_log
+        self._skips_unclear = skips_unclear
         self._is_whole = not reading.fields("event")
         self._outcomes = Outcomes(table, reading)
         self._clients = table.first_of(reading.fields("client"))
@@ -113,7 +115,7 @@ class RowMaker:
         )
         rows, remarks = self._with_values(rows, fates.at(numbers))
         if len(numbers) < len(table):
-            self.remarks.append(self._remark_on_skipped(fates))
+            self.remarks += self._remarks_on_skipped(fates)
         self.remarks += remarks
         return replace(rows, process=self.clients.numbered(rows.process, rows.function))
 
@@ -213,32 +215,60 @@ class RowMaker:
             found["result"] = cells(roles["previous"] or roles["total"] or roles["result"], _first)
         return found
 
-    def _remark_on_skipped(self, fates: Coded[int]) -> str:
+    def _remarks_on_skipped(self, fates: Coded[int]) -> Iterator[str]:
         table = self._table
-        roles = ("client", "function", "event", "key", "argument", "result", "start", "end")
+        unclear = self._unclear(fates)
+        if unclear and not self._skips_unclear:
+            lacking = self._reading.fields("function" if self._is_whole else "event")[0]
+            doubt = f"has fields of the log's operations, but no {lacking}"
+            lines = self._lines(each for each in unclear if table.source(each) == table.source(unclear[0]))
+            raise table.error(unclear[0], question(doubt, lines))
+        if unclear:
+            yield Caveat(f"{self._were_skipped(unclear)}, as {SKIP_OPTION} says")
+        skipped = column(sorted({*fates.where((SKIPPED, SKIPPED_AS_TOLD).__contains__)} - {*unclear}))
+        if not skipped:
+            return
+        if self._is_whole and all(client == NEMESIS for client in self._clients.at(skipped).distinct()):
+            yield Caveat(
+                f"{self._were_skipped(skipped)}: the faults of a nemesis are read only from a log that has "
+                "separate lines for invocations and completions"
+            )
+        else:
+            reason = "they are not operations" if skipped[1:] else "it is not an operation"
+            yield Caveat(f"{self._were_skipped(skipped)} because {reason}")
+
+    def _unclear(self, fates: Coded[int]) -> list[int]:
+        """Return the records that name no function or event, but may be pieces of operations.
+
+        Such a record has a field with a role, other than the time of its line. Or else nothing shows that it
+        is the logger's own: it has no message, and no field that operations lack, except for a torn first one.
+        """
+        table = self._table
+        roles = ("client", "function", "event", "key", "argument", "expected", "result", "start", "end")
         telling = {path for each in self._kept for role in roles for path in self._layout(each).fields[role]}
         unmeant = fates.where(SKIPPED.__eq__)
+        if not telling or not unmeant:
+            return []
+        own = {path for paths in table.layouts.at(fates.where(KEPT.__eq__)).distinct() for path in paths}
+
+        def is_unclear(paths: tuple[str, ...], client: Any, *has_role: bool) -> bool:
+            is_piece = len(paths) > 1 and own.issuperset(paths[1:]) and not any(map(MESSAGE.fits, paths))
+            return client != NEMESIS and (any(has_role) or is_piece)
+
         given = (table.column(path).at(unmeant).classify(is_given) for path in telling)
-        if telling and (suspects := together(*given).where(lambda row: sum(row) > 1)):
-            number = unmeant[suspects[0]]
-            lacking = self._reading.fields("function" if self._is_whole else "event")[0]
-            if not self._is_log:
-                raise table.error(number, f"the entry has no {lacking}, unlike the others. {HOW_TO_CONVERT}")
-            looks = (
-                f"line {table.lines[number]} looks like an operation, but was skipped: it has no {lacking}"
-            )
-            return Doubt(Caveat(looks))
-        skipped = fates.where((SKIPPED, SKIPPED_AS_TOLD).__contains__)
-        line = table.lines[skipped[0]]
-        if self._is_whole and all(client == NEMESIS for client in self._clients.at(skipped).distinct()):
-            which = f"line {line} was" if len(skipped) == 1 else f"{len(skipped):,} lines were"
-            return Caveat(
-                f"{which} skipped: the faults of a nemesis are read only from a log that has separate lines "
-                "for invocations and completions"
-            )
-        if len(skipped) == 1:
-            return Caveat(f"line {line} was skipped because it is not an operation")
-        return Caveat(f"{len(skipped):,} objects in the log were skipped because they are not operations")
+        found = combined(is_unclear, table.layouts.at(unmeant), self._clients.at(unmeant), *given)
+        return list(picked(unmeant, found.where(bool)))
+
+    def _lines(self, records: Iterable[int]) -> list[int]:
+        return sorted(set(map(self._table.lines.__getitem__, records)))
+
+    def _were_skipped(self, records: Sequence[int]) -> str:
+        lines = self._lines(records)
+        if len(records) == 1:
+            return f"line {lines[0]} was skipped"
+        return (
+            f"{len(records):,} entries, in line{'s' * (len(lines) > 1)} {listed_lines(lines)}, were skipped"
+        )
 
 
 def _name_of_step(fate: int, function: str, written: Any) -> str:

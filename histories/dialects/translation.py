@@ -83,7 +83,7 @@ class Translation:
     """The entries of one log. Raises `HistoryError` for a record that doesn't fit the reading."""
 
     def __init__(
-        self, table: Table, reading: Reading, data_types: Collection[Collection[str]], *, is_log: bool
+        self, table: Table, reading: Reading, data_types: Collection[Collection[str]], *, skips_unclear: bool
     ) -> None:
         """`data_types` has the functions of each built-in model that may judge the history."""
         self._table = table
@@ -94,7 +94,7 @@ class Translation:
         """The completions that were taken for timeouts, with the reasons."""
         self.layouts: dict[str, Layout] = {}
         self.is_whole = not reading.fields("event")
-        maker = RowMaker(table, reading, self._layout, is_log=is_log)
+        maker = RowMaker(table, reading, self._layout, skips_unclear=skips_unclear)
         rows = maker.rows()
         self.functions = maker.functions
         self.clients = maker.clients.names

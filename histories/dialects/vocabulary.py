@@ -370,3 +370,11 @@ def means_something(name: str) -> bool:
     """Return whether a name is one that logs often give to a field of an operation."""
     hints = (CLIENT, ID, EVENT, FUNCTION, START, END, TIME, DURATION, KEY, VALUE, RESULT, ERROR)
     return any(hint.exactly(name) for hint in (*hints, FLAGS["success"]))
+
+
+def is_part_of_operation(path: str) -> bool:
+    """Return whether a field's name suggests any role but a duration, or it lies inside a value."""
+    if not VALUES.isdisjoint(map(plain, path.split("."))):
+        return True
+    is_named = means_something(path) and not DURATION.exactly(path)
+    return is_named or any(hint.exactly(path) for hint in (STATUS, EXPECTED, NEW, TRANSFER, *FLAGS.values()))

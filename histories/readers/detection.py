@@ -19,6 +19,8 @@ import re
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.decoding import as_text
+
 from ..errors import NoHistoryError
 from .names import is_etcd, is_ours
 
@@ -53,6 +55,7 @@ PYTHON_LIST = re.compile(rb"\[\s*[\[({]*'")
 TITLE = re.compile(rb'(?:[^{=\n]*\n){1,20}?(?= *(?:[\[(]\s*)?\{\s*:| *\[\s*\{\s*"| *\{ *\r?\n\s*")')
 """Lines that can't hold an operation, above EDN or above JSON that has no line for each entry."""
 EXPECTED = "expected JSON lines, a JSON array, EDN, a table or a log"
+PAGES = (b"<!doctype html", b"<html")
 ARCHIVES = (b"PK\x03\x04", b"7z\xbc\xaf")
 
 
@@ -68,6 +71,9 @@ def detect(source: Source) -> str:
         raise NoHistoryError(
             source.name, None, "this is an archive: unpack it, or save it as CSV if it is a spreadsheet"
         )
+    if head[:20].lower().startswith(PAGES):
+        page = "this is a web page, not a history; beside Jepsen's timeline.html, the history is history.edn"
+        raise NoHistoryError(source.name, None, page)
     if PYTHON_LIST.match(head):
         raise NoHistoryError(
             source.name, 1, "this is a list as Python prints it, not JSON; write it with json.dump"
@@ -108,7 +114,7 @@ RECOGNISED: tuple[tuple[str, Callable[[bytes], object]], ...] = (
 
 def _detect_objects(head: bytes) -> str:
     """Distinguish JSON lines, multi-line objects, and one object that contains a history."""
-    text = head.decode(errors="replace")
+    text = as_text(head)
     first, end = _decoded(text)
     if first is None:  # it is malformed, or longer than the head
         line, ends, _ = text.partition("\n")
@@ -126,7 +132,7 @@ def _detect_objects(head: bytes) -> str:
 
 def first_object(head: bytes) -> dict[str, Any] | None:
     """Return the object that a text begins with, if the text holds the whole of it."""
-    return _decoded(head.decode(errors="replace").lstrip())[0]
+    return _decoded(as_text(head).lstrip())[0]
 
 
 def _decoded(text: str) -> tuple[dict[str, Any] | None, int]:

@@ -88,6 +88,8 @@ NEWLINE = "\n"
 DISCARDS = frozenset({"#_", "^", "#^"})
 """Marks whose next form is dropped. Metadata is dropped too."""
 PREFIXES = DISCARDS | {"@", "`", "~", "'"}
+CLOSING_FENCE = ["`"] * 3
+"""The last tokens of a file that was copied from Markdown."""
 WHOLE_FORMS = ('#"', "#'", "#<", "##")
 """Forms that begin with # but are not tags."""
 DECISIVE = frozenset({"process", "type", "f", "key", "value"})
@@ -117,6 +119,8 @@ class _Parser:
         self._of_entries = of_entries
         self.line = 1
         self.finished: list[tuple[int, Any]] = []
+        self.comments: list[tuple[int, str]] = []
+        """Comments and discarded entries, each with its line."""
         self._atoms: dict[str, Any] = {"nil": None, "true": True, "false": False}
         self._stack: list[_Frame] = []
         self._items: list[Any] = []
@@ -145,7 +149,7 @@ class _Parser:
             elif token == NEWLINE:
                 self.line += 1
             elif token[0] == ";":
-                continue
+                self.comments.append((self.line, token))
             elif token in PREFIXES or (
                 token[0] == "#" and len(token) > 1 and not token.startswith(WHOLE_FORMS)
             ):
@@ -163,7 +167,7 @@ class _Parser:
         """The line of the innermost form that the end of the file cuts off, or None."""
         if self._stack:
             return self._stack[-1].line
-        if self._pending:
+        if self._pending and self._pending != CLOSING_FENCE:
             return self._began
         return self._container_line if self._container and not self._closed else None
 
@@ -234,6 +238,7 @@ class _Parser:
             if tag in DISCARDS:
                 if not self._stack:
                     self._flaws.clear()
+                    self.comments += [(self._began, repr(value))] * (tag == "#_")
                 return
             value = tagged(tag, value)
         if self._stack:
@@ -276,7 +281,7 @@ class _Parser:
             value = atom(token)
         except MalformedError as error:
             self._postpone(error)
-            return token.encode(errors="replace").decode()
+            return token
         if len(self._atoms) < MAX_CACHED_ATOMS and "\n" not in token:
             self._atoms[token] = value
         return value
@@ -285,7 +290,6 @@ class _Parser:
 def read_edn(source: Source) -> Iterator[Entry]:
     """Yield the entries of an EDN history; raises `TornHistoryError` if the file ends inside a form."""
     parser = _Parser(of_entries=True)
-    source.keep_undecodable()
     for tokens in token_runs(source):
         try:
             parser.consume(tokens)
@@ -294,7 +298,11 @@ def read_edn(source: Source) -> Iterator[Entry]:
             kind = TornHistoryError if isinstance(error, UnendedError) else HistoryError
             raise kind(source.name, parser.line, str(error)) from error
         yield from _entries(source, parser)
+        source.left_out.know_names(set().union(*(entry for _, entry in parser.finished)))
+        for line, comment in parser.comments:
+            source.left_out.add(source.name, line, comment, is_quiet=True)
         parser.finished.clear()
+        parser.comments.clear()
     if parser.unfinished is not None:
         raise TornHistoryError(
             source.name, parser.unfinished, "the file ends inside the form that begins here"

@@ -22,8 +22,6 @@ ESCAPES = {"t": "\t", "r": "\r", "n": "\n", "b": "\b", "f": "\f", "\\": "\\", '"
 CHARACTERS = {"newline": "\n", "return": "\r", "space": " ", "tab": "\t", "backspace": "\b", "formfeed": "\f"}
 WHOLE_STRING = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"', re.DOTALL)
 HEXADECIMAL = re.compile(r"[+-]?0[xX][0-9a-fA-F]{1,1000}N?")
-NOT_UTF8 = re.compile("[\udc80-\udcff]")
-"""The surrogates that replace undecodable bytes."""
 LIKE_JSON = re.compile(r"[-0-9\[{]|(?:true|false|null)$")
 """Matches strings that could be confused with the JSON text of a map key of another type, such as "1"."""
 _FIELDS = frozenset({"process", "type", "f", "value", "time", "index", "error", "key"})
@@ -42,8 +40,6 @@ class UnendedError(MalformedError):
 def atom(token: str) -> Any:
     """Return the value of a token that is a complete form, or raise `MalformedError`."""
     first = token[0]
-    if not token.isascii() and NOT_UTF8.search(token):
-        raise MalformedError("not UTF-8")
     if first == ":":
         if len(token) == 1 or token[1] == ":":
             raise MalformedError(f"found {token[:40]}, expected a keyword")

@@ -4,9 +4,9 @@ r"""Jepsen's log: operations among whatever else was logged.
     2016-01-01 10:00:00,000{GMT}	INFO	[jepsen worker 3] jepsen.util: 3	:info	:write	4	:timed-out
 
 What follows the process is EDN: type, function, value and perhaps an error, separated by tabs or spaces.
-Lines without a process and a type are other log messages: skipped, counted and mentioned. A line that has
-both and can't be read is an error, since leaving it out would change the history. In a fail or an info a
-keyword stands in the place of the value to give the reason (`:timed-out`); it is read as the error.
+Lines without a process and a type go to `left_out.py`. A line that has both and can't be read is an error,
+since leaving it out would change the history. In a fail or an info a keyword stands in the place of the value
+to give the reason (`:timed-out`); it is read as the error.
 """
 
 from __future__ import annotations
@@ -15,10 +15,11 @@ import re
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from ..errors import Caveat, HistoryError, TornHistoryError
+from ..errors import HistoryError, TornHistoryError
 from .edn import parse_forms
 from .edn_values import MapKeys
 from .json_lines import Batch
+from .left_out import COMMENT, MARKED_AS_COMMENT, TORN
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -29,14 +30,19 @@ OPERATION = re.compile(
     r"(?:^|\s)(?P<process>-?[0-9]{1,18}|:nemesis)\s+:(?P<type>invoke|ok|fail|info)(?:\s+(?P<rest>.*))?$"
 )
 FUNCTION = re.compile(r":(?P<f>\S+)(?:\s+(?P<rest>.*))?$")
+PIECE = re.compile(
+    r"(?<!:type ):(?:invoke|ok|fail|info)\s++:[\w-]++\s|^:?[a-z]{0,6}+(?:\t|\s{2,}+):[\w-]++\t|^:[\w-]++\t"
+)
+"""What is left of an operation without its process. The maps in Jepsen's analysis have other spaces."""
+COMMENTED = re.compile(rf"\s*(?:{COMMENT})".encode())
 KEYWORD = re.compile(r":\S+")
 MAX_CACHED_TEXTS, MAX_CACHED_TEXT_CHARS = 1024, 80
 """Size of the parse cache, and the longest cached text in characters. Logs repeat a few texts."""
 
 
 def read_jepsen_log(source: Source) -> Iterator[Batch]:
-    """Yield the operations of a Jepsen log; its other lines become a remark in `source.notes`."""
-    skipped = 0
+    """Yield the operations of a Jepsen log, and note its other lines in `source.left_out`."""
+    left_out = source.left_out
     keys = MapKeys()
     for block in source.blocks():
         batch = Batch(block.first, [])
@@ -47,32 +53,28 @@ def read_jepsen_log(source: Source) -> Iterator[Batch]:
                 yield batch  # an earlier line may be wrong in another way
                 kind = TornHistoryError if block.torn else HistoryError
                 raise kind(source.name, number, str(error)) from error
-            if fields is not None:
+            if fields is not None and (
+                not COMMENTED.match(line) or left_out.admits(source.name, number, MARKED_AS_COMMENT)
+            ):
                 batch.entries.append(fields)
                 continue
             if batch.entries:
                 yield batch
             batch = Batch(number + 1, [])
-            if line and not line.isspace():
+            if fields is None and line.strip():
                 if block.torn:
                     raise TornHistoryError(
                         source.name, number, "torn last line, expected a newline at its end"
                     )
-                skipped += 1
+                text = line.decode()
+                left_out.add(source.name, number, text, TORN if PIECE.search(text) else "")
+        left_out.know_lines(source.name, (line for line in block.lines if OPERATION.search(line.decode())))
         yield batch
-    if skipped:
-        source.notes.append(
-            Caveat(f"{skipped} lines of the log were skipped because they are not operations")
-        )
 
 
 def parse_line(line: bytes, keys: MapKeys | None = None) -> dict[str, Any] | None:
     """Return the operation that a line holds, None if it holds none; raises `ValueError` with the reason."""
-    try:
-        text = line.decode().rstrip()
-    except UnicodeDecodeError as error:
-        raise ValueError("not UTF-8") from error
-    match = OPERATION.search(text)
+    match = OPERATION.search(line.decode().rstrip())
     if match is None:
         return None
     process, kind, rest = match.groups("")

@@ -62,6 +62,14 @@ class Window:
                 return ""
             self.extend()
 
+    def is_at_end(self) -> bool:
+        """Return whether only blanks remain, or the closing line of a Markdown fence."""
+        if self.peek() != "`":
+            return not self.peek()
+        while not self.ended and not self.text[self.start :].strip().strip("`"):
+            self.extend()
+        return self.text[self.start :].strip() == "```"
+
     def take_alike(self, separator: str) -> list[Entry]:
         """Right after an object, consume the next ones that follow a separator and begin alike, if any.
 
@@ -72,8 +80,8 @@ class Window:
             return []
         self._may_cut = False
         pieces = self.text[following.end() :].split(following[0])[:-1]
-        beginning = following[2].encode(errors="surrogatepass")
-        objects = parse_plain([beginning + piece.encode(errors="surrogatepass") for piece in pieces])
+        beginning = following[2].encode()
+        objects = parse_plain([beginning + piece.encode() for piece in pieces])
         if not objects:
             return []
         steps = map(following[0].count("\n").__add__, map(str.count, pieces, repeat("\n")))
@@ -91,7 +99,7 @@ def read_json_array(source: Source) -> Iterator[Entry]:
     if opening != "[":
         raise HistoryError(source.name, window.line, f"found {opening!r}, expected a JSON array of objects")
     yield from read_elements(window, source)
-    if window.peek():
+    if not window.is_at_end():
         raise HistoryError(
             source.name, window.line, "something follows the array, expected the end of the file"
         )
@@ -134,7 +142,7 @@ def read_element(window: Window, source: Source) -> Entry:
                 continue
             raise _broken(window, source, error) from error
     line = window.line
-    fields = parse_object(window.text[window.start : end].encode(errors="surrogatepass"), source.name, line)
+    fields = parse_object(window.text[window.start : end].encode(), source.name, line)
     window.advance(end)
     return Entry(line, fields)
 

@@ -34,7 +34,7 @@ def holds_list(text: str, end: int) -> bool:
 def read_json_stream(source: Source) -> Iterator[Entry]:
     """Yield objects that follow each other."""
     window = Window(source)
-    while window.peek():
+    while not window.is_at_end():
         yield read_element(window, source)
         yield from window.take_alike("")
 
@@ -75,7 +75,7 @@ def read_json_object(source: Source) -> Iterator[Entry]:
 
 
 def _note_outer_fields(source: Source, outline: str) -> None:
-    if depth(outline.encode(errors="replace")) > MAX_ENTRY_DEPTH:
+    if depth(outline.encode()) > MAX_ENTRY_DEPTH:
         message = f"a field beside the operations is nested deeper than {MAX_ENTRY_DEPTH} levels"
         raise HistoryError(source.name, None, message)
     try:

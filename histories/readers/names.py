@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias
 
 from ..builder import show
 from ..unread import NATIVE_FIELDS
@@ -18,6 +18,7 @@ MAPPABLE = (
     *("from", "to", "amount"),
 )
 """What `--map` can name."""
+Unclear: TypeAlias = Literal["read", "skip"]
 
 
 class Names(NamedTuple):
@@ -28,6 +29,8 @@ class Names(NamedTuple):
     ignored: Collection[str] = ()
     null: str | None = None
     reading: Reading | None = None
+    unclear_lines: Unclear | None = None
+    unclear_words: Unclear | None = None
 
     def __bool__(self) -> bool:
         """Return whether they may change how a file in the native format is read."""

@@ -1,9 +1,15 @@
-"""Opens a file for reading, and decompresses gzip, bzip2, xz or zstd, whatever the file is called."""
+"""Opens a file for reading, and decompresses gzip, bzip2, xz or zstd, whatever the file is called.
+
+Every byte of a packed file is read: it may have several streams, and null bytes between them as padding.
+Anything else after a stream is an error, since it may be the rest of the history.
+"""
 
 from __future__ import annotations
 
 import io
 import os
+from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, cast
 
@@ -14,8 +20,9 @@ if TYPE_CHECKING:
 
 SAMPLE_BYTES = 16 * MEGABYTE
 """Unpacked bytes after which the size of the whole is estimated."""
-PACKED = (b"\x1f\x8b", b"BZh", b"\xfd7zXZ\x00", b"\x28\xb5\x2f\xfd")
-"""How packed files begin. Only those wait for the import of `xopen`, which is slow."""
+GZIP, BZIP2, XZ = b"\x1f\x8b", b"BZh", b"\xfd7zXZ\x00"
+ZSTD = (b"\x28\xb5\x2f\xfd", *(bytes([first]) + b"\x2a\x4d\x18" for first in range(0x50, 0x60)))
+"""How a frame begins, or one of the skippable frames that `pzstd` puts before it."""
 
 
 class UnpackError(Exception):
@@ -37,10 +44,13 @@ class Opened:
         self._packed = _Counted(self._file)
         self._unpacked = 0
         self._content: BinaryIO = self._file
-        if head.startswith(PACKED):
-            from xopen import xopen
+        if head.startswith((BZIP2, XZ)):
+            self._content = io.BufferedReader(_Streams(self._packed, is_xz=head.startswith(XZ)))
+        elif head.startswith((GZIP, *ZSTD)):
+            from xopen import xopen  # the import is slow
 
-            self._content = xopen(cast("BinaryIO", self._packed), "rb", threads=0)
+            kind = "gz" if head.startswith(GZIP) else "zst"
+            self._content = xopen(cast("BinaryIO", self._packed), "rb", threads=0, format=kind)
 
     def read(self, size: int) -> bytes:
         """Return `size` bytes; fewer only at the end of the file.
@@ -70,6 +80,44 @@ class Opened:
     def close(self) -> None:
         self._content.close()
         self._file.close()
+
+
+class _Streams(io.RawIOBase):
+    """The content of all streams of bzip2 or xz. `bz2.open` and `lzma.open` stop silently at a damaged one."""
+
+    def __init__(self, packed: _Counted, *, is_xz: bool) -> None:
+        import bz2
+        import lzma
+
+        self._packed = packed
+        self._new_stream = partial(lzma.LZMADecompressor, lzma.FORMAT_XZ) if is_xz else bz2.BZ2Decompressor
+        self._stream = self._new_stream()
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: WriteableBuffer) -> int:
+        room = memoryview(buffer)
+        while (more := self._next_input()) is not None:
+            if data := self._stream.decompress(more, len(room)):
+                room[: len(data)] = data
+                return len(data)
+        return 0
+
+    def _next_input(self) -> bytes | None:
+        """Return what to feed the stream, which may be a new one. Return None after the last."""
+        if not self._stream.eof:
+            more = self._packed.read(io.DEFAULT_BUFFER_SIZE) if self._stream.needs_input else b""
+            if self._stream.needs_input and not more:
+                raise EOFError("it ends inside a stream")
+            return more
+        rest = chain(
+            [self._stream.unused_data], iter(partial(self._packed.read, io.DEFAULT_BUFFER_SIZE), b"")
+        )
+        beginning = next(filter(None, (piece.lstrip(b"\0") for piece in rest)), None)
+        if beginning is not None:
+            self._stream = self._new_stream()
+        return beginning
 
 
 class _Counted(io.RawIOBase):

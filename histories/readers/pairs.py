@@ -1,5 +1,11 @@
 """Parses lines of `name=value` pairs.
 
+    client=3 op=put value="order paid" cell=(3, 1) start=2024-01-31 23:59:58 error=connection reset
+
+A value ends at a space, unless that is inside quotes, brackets or a date. A message or an error takes all the
+words up to the next pair. After any other value, such *loose words* may be a part of it or the logger's own
+text. Either guess could reverse a verdict, so they are a question, which `--unclear-words` answers.
+
 The lines of a log name much the same fields in the same order. So a block is matched against one pattern with
 the names of the block before it, and is parsed line by line only if an entry doesn't fit that.
 """
@@ -14,47 +20,122 @@ from typing import TYPE_CHECKING, Any
 
 from ..coded import Coded, combined
 from ..dialects.opening import Fields
-from ..dialects.vocabulary import means_something
+from ..dialects.vocabulary import ERROR, MESSAGE, is_no_error, means_something
 from ..errors import HistoryError
-from .cells import FLAGS, parsed
+from .cells import FLAGS, from_json, parsed
+from .dates import is_date
+from .left_out import COMMENT
+from .moments import Moments
 from .spellings import spelled
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
+    from .names import Unclear
     from .source import Block
 
-VALUE = r""""(?:[^"\\\n]|\\.)*"|[\[{].*?[\]}](?=\s|$)|\S*"""
-PAIR = re.compile(rf"([A-Za-z_][\w.-]*)=({VALUE})")
-MAY_BE_JSON = re.compile(r'["\[{]|(?:-?[0-9][0-9.]*(?:[eE][+-]?[0-9]+)?|true|false|null|NaN|-?Infinity)$')
+STRING = r'"(?:[^"\\\n]++|\\.)*+"'
+MAX_BRACKETS = 6
+"""Spaces are seen to be inside so many levels of brackets. The bound keeps an unclosed bracket cheap."""
+
+
+def _bracketed(levels: int) -> str:
+    inner = f"|{_bracketed(levels - 1)}" if levels > 1 else ""
+    return rf'[\[{{(](?:[^\[\]{{}}()"\\\n]++|\\.|{STRING}{inner})*+[\]}})]'
+
+
+VALUE = (
+    rf"{STRING}(?=[,;)\]}}])"
+    rf"|(?:{STRING}|'[^'\n]*+'(?![^\s,;)\]}}])|[0-9]++[-/.][0-9]++[-/.][0-9]++ (?=[0-9][0-9]?:[0-9]))?+"
+    rf"(?:[^\s\[{{(]++|{_bracketed(MAX_BRACKETS)}|\S)*+"
+)
+PAIR = re.compile(rf"(?<![\w.-])-*+([^\W\d][\w.-]*+)=({VALUE})")
+SEPARATOR = re.compile(r"(?:[\s|,;()\[\]{}@]|[-=]>|\s-\s)*+")
+MAY_BE_JSON = re.compile(r'["\[{]|(?:-?[0-9][0-9.]*+(?:[eE][+-]?[0-9]+)?|true|false|null)$')
+SPECIAL = {
+    "": None,
+    "<nil>": None,
+    "NaN": None,
+    "Infinity": float("inf"),
+    "-Infinity": -float("inf"),
+    **FLAGS,
+}
 QUOTED = re.compile(r"'[^']*'")
+BRACKETS = ("{}", "()", "[]")
 MIN_PAIRS = 3
 """A line with fewer pairs is an entry only if their names mean something."""
 MAX_NAMES = 60
 """A block with more different names gets no pattern."""
 
 
-def names_operation(line: bytes) -> bool:
-    return sum(means_something(name) for name, _ in PAIR.findall(line.decode(errors="replace"))) > 2
+def names_operation(line: str) -> bool:
+    return _are_of_operation(name for name, _ in PAIR.findall(line))
 
 
-def texts_in(line: bytes, source: str, number: int) -> dict[str, Any] | None:
-    """Return the text of each value in a line by its name, or None if the line is no entry."""
-    pairs = PAIR.findall(line.decode(errors="replace"))
-    if len(pairs) < MIN_PAIRS and sum(means_something(field) for field, _ in pairs) < 2:
+def _are_of_operation(names: Iterable[str]) -> bool:
+    return sum(map(means_something, names)) > 2
+
+
+def entry_in(
+    loose_words: Unclear | None, line: str, source: str, number: int
+) -> tuple[str, dict[str, Any]] | None:
+    """Return what stands before the pairs of a line, and the text of each value; None if it is no entry."""
+    prefix, *parts = PAIR.split(line)
+    names, values, gaps = parts[::3], parts[1::3], parts[2::3]
+    if len(names) < MIN_PAIRS and sum(map(means_something, names)) < 2:
         return None
-    pairs = _without_commas(pairs) if b"," in line else pairs
-    texts = dict(pairs)
-    if len(texts) == len(pairs):
-        return texts
-    for field, text in pairs:
-        if texts[field] != text and means_something(field):
-            raise HistoryError(source, number, f"{field} appears twice, as {text} and as {texts[field]}")
-    return texts
+    for place, gap in enumerate(gaps):
+        if gap != " " and not SEPARATOR.fullmatch(gap):
+            whole = (values[place] + gap).rstrip("| \t\r").lstrip()
+            is_clear = _takes_words(names[place], values[place], whole)
+            if not (is_clear or loose_words) and _are_of_operation(names):
+                raise HistoryError(source, number, _about_loose_words(names[place], values[place], gap))
+            if is_clear or loose_words != "skip":
+                values[place] = whole
+    values = _without_punctuation(prefix, values)
+    texts = dict(zip(names, values, strict=True))
+    return prefix, texts if len(texts) == len(names) else _with_repeated(names, values, source, number)
 
 
-def with_values(texts: Fields) -> Fields:
-    return Fields(texts.layouts, {name: parsed(cells, _cell) for name, cells in texts.columns.items()})
+def _takes_words(name: str, value: str, whole: str) -> bool:
+    """Return whether the words after a value can only belong to it."""
+    if is_date(whole) and _is_moment(whole.removesuffix(",")):
+        return True
+    if value.startswith('"'):
+        return False
+    return not is_no_error(value) if ERROR.fits(name) else MESSAGE.fits(name)
+
+
+def _is_moment(text: str) -> bool:
+    try:
+        Moments().read(text)
+    except ValueError:
+        return False
+    return True
+
+
+def _about_loose_words(name: str, value: str, words: str) -> str:
+    return (
+        f"{words.strip()[:40]!r} stands after {name}={value[:40]}, and has no name. If such words belong to the "
+        "value before them, use --unclear-words read. If they say nothing, use --unclear-words skip"
+    )
+
+
+def _with_repeated(names: Sequence[str], values: Sequence[str], source: str, number: int) -> dict[str, Any]:
+    """Return the texts of a line that repeats a name. A field such as `tag` gets all of its values."""
+    texts: dict[str, list[str]] = {}
+    for name, text in zip(names, values, strict=True):
+        earlier = texts.setdefault(name, [])
+        if not (earlier and means_something(name)):
+            earlier.append(text)
+        elif earlier != [text]:
+            raise HistoryError(source, number, f"{name} appears twice, as {earlier[0]} and as {text}")
+    return {name: ",".join(own) if len(set(own)) > 1 else own[0] for name, own in texts.items()}
+
+
+def with_values(texts: Fields, source: str, lines: Sequence[int]) -> Fields:
+    columns = {name: parsed(cells, _cell, source, lines) for name, cells in texts.columns.items()}
+    return Fields(texts.layouts, columns)
 
 
 class UsualNames:
@@ -72,13 +153,17 @@ class UsualNames:
                 place = self._names.index(name) + 1
         # A group has the equals sign too, which tells an empty value from a missing one.
         pairs = (rf"(?:{re.escape(name)}(=(?>{VALUE}))(?<!,)(?:[ \t\r]++|$))?+" for name in self._names)
-        self._pattern = re.compile(rf"(?m)^(?:(?:[^=\n]*[ \t])?+{''.join(pairs)}[^=\n]*+|.*)\n")
+        unmarked_prefix = rf"(?![^\S\n]*+(?:{COMMENT}))(?:[^=\n#;}}]*[ \t](?<!// ))?+"
+        self._pattern = rf"(?m)^(?:{unmarked_prefix}{''.join(pairs)}|.*)\n"
 
-    def texts_in(self, block: Block, source: str) -> tuple[list[int], Fields] | None:
+    def texts_in(
+        self, block: Block, is_entry: Callable[[str, int], object]
+    ) -> tuple[list[int], Fields] | None:
         """Return the lines of a block that are entries, and their texts; None if one doesn't fit."""
         if block.torn or len(self._names) < MIN_PAIRS:
             return None
-        groups = zip(*self._pattern.findall(block.text.decode(errors="replace")), strict=True)
+        text = block.text.decode()
+        groups = zip(*re.findall(self._pattern, text), strict=True)
         columns = [Coded.by_keys(cells, cells) for cells in groups]
         having = (
             cells.classify(bool) if "" in cells.values else Coded.same(value=True, length=len(cells))
@@ -86,8 +171,8 @@ class UsualNames:
         )
         layouts = combined(lambda *has: tuple(compress(self._names, has)), *having)
         if others := layouts.where(lambda names: len(names) < MIN_PAIRS):
-            lines = block.lines
-            if any(texts_in(lines[place], source, block.first + place) for place in others):
+            lines = text.split("\n")
+            if any(is_entry(lines[place], block.first + place) for place in others):
                 return None
         places = layouts.where(lambda names: len(names) >= MIN_PAIRS)
         named = set(chain.from_iterable(layouts.at(places).distinct()))
@@ -105,29 +190,19 @@ def _without_signs(cells: Coded[str]) -> Coded[Any]:
     return cells.map(lambda text: text[1:] if text else None)
 
 
-def _without_commas(pairs: list[tuple[str, str]]) -> list[tuple[str, str]]:
+def _without_punctuation(prefix: str, values: list[str]) -> list[str]:
     """Strip what Java's `toString` puts around values, as in `Event{client='c1', op=READ, key=a}`."""
-    if 2 * sum(text.endswith(",") for _, text in pairs) < len(pairs):
-        return pairs
-    *first, (field, last) = pairs
-    is_closed = any(
-        last.endswith(end) and last.count(end) > last.count(start) for start, end in ("{}", "()", "[]")
-    )
-    bare = [
-        *((name, text.removesuffix(",")) for name, text in first),
-        (field, last[:-1] if is_closed else last),
-    ]
-    return [(name, json.dumps(text[1:-1]) if QUOTED.fullmatch(text) else text) for name, text in bare]
+    *first, last = values
+    has_commas = 2 * sum(text.endswith(",") for text in values) >= len(values)
+    if not (has_commas or prefix.endswith(("{", "(", "["))):
+        return values
+    is_closed = any(last.endswith(end) and last.count(end) > last.count(start) for start, end in BRACKETS)
+    bare = [*(text.removesuffix("," * has_commas) for text in first), last[:-1] if is_closed else last]
+    return [json.dumps(text[1:-1]) if has_commas and QUOTED.fullmatch(text) else text for text in bare]
 
 
 def _cell(text: str | None) -> Any:
-    return None if text is None else spelled(_value(text), text)
-
-
-def _value(text: str) -> Any:
-    if not MAY_BE_JSON.match(text):  # most values, and JSON fails slowly
-        return None if text in ("", "<nil>") else FLAGS.get(text, text)
-    try:
-        return int(text) if text.isdecimal() and text[0] != "0" and text.isascii() else json.loads(text)
-    except ValueError:
-        return FLAGS.get(text, text)
+    if text is None:
+        return None
+    # Most values are words, on which JSON fails slowly.
+    return spelled(from_json(text) if MAY_BE_JSON.match(text) else SPECIAL.get(text, text), text)

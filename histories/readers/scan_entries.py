@@ -15,8 +15,10 @@ from .scan_values import (
     CLOSE_ROUND,
     COLON,
     COMMA,
+    EQUALS,
     HASH,
     LINE_END,
+    NUL,
     OPEN_LIST,
     OPEN_MAP,
     OPEN_ROUND,
@@ -137,7 +139,8 @@ def scan_lines(text: Text, line: int, where: int, tables: Tables, entries: Entri
             at = after_blanks(text, at + 1, tables.edn)
             where = AFTER
         if tables.edn and text[at] == SEMICOLON:
-            while text[at] != LINE_END:
+            # A comment that may name a field is left to the general reader (`left_out.py`).
+            while text[at] not in (LINE_END, COLON, EQUALS, NUL):
                 at += 1
         if text[at] != LINE_END:
             return -1, where

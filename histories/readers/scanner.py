@@ -154,7 +154,6 @@ class _Scanner:
         first_line = 1
         for block, lacks_newline in source.whole_lines():
             text = block + b"\n" if lacks_newline else block
-            _require_utf8(text)
             line_count = scan.count_lines(text)
             entries = Entries(*(filled(line_count, 0) for _ in Entries._fields))
             tables = self._tables_with_room(line_count, len(text))
@@ -278,16 +277,6 @@ class _Scanner:
             draft.keys.number(orjson.loads(self._simple_texts[columns["key"][index]]))
         complex_values = self._complex_values[::-1]
         return Scanned(draft, columns["value"], columns["result"], self._simple_texts, complex_values)
-
-
-def _require_utf8(text: bytes) -> None:
-    """Give up on other encodings. The kernels take any bytes, and the general reader names the bad line."""
-    if text.isascii():
-        return
-    try:
-        text.decode()
-    except UnicodeDecodeError as error:
-        raise _GiveUp from error
 
 
 def _shape_of_client(fields: dict[str, Any]) -> _Shape:

@@ -96,7 +96,9 @@ def _lines(source: Source) -> Iterator[tuple[int, bytes]]:
 def _of_text(source: Source) -> Iterator[_Transaction]:
     session = 0
     for line, raw in _lines(source):
-        text = raw.decode(errors="replace").partition("//")[0].rstrip()
+        text, _, comment = (part.strip() for part in raw.decode().partition("//"))
+        doubt = "has a transaction in a comment" if "[" in comment and ACTION.search(comment) else ""
+        source.left_out.add(source.name, line, comment, doubt, is_quiet=True)
         start = 0
         if text and not text.strip("-"):
             session += 1

@@ -8,22 +8,25 @@ from __future__ import annotations
 
 import codecs
 import os
-import re
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
-from splitbrain.decoding import CODE_PAGE, Decoder
+from splitbrain.decoding import CODE_PAGE, Decoder, as_text
 from splitbrain.limits import LINE, MEGABYTE, resident_megabytes
 
-from ..errors import Caveat, HistoryError, MemoryLimitError
+from ..errors import HistoryError, MemoryLimitError, TornHistoryError
+from .left_out import SAMPLE_LINES, LeftOut, names_in
 from .packed import Opened, UnpackError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
+
+    from .names import Unclear
 
 CHUNK_BYTES = 1 << 18
 MARK = "\N{BYTE ORDER MARK}"
 """It begins a line where two files were joined, and is dropped there."""
-UTF8_LETTER = rb"[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2}"
+NO_BREAK_SPACE, ITS_SIGN = "\N{NO-BREAK SPACE}".encode(), "\N{OPEN BOX}".encode()
+"""Other code pages have a letter where Windows-1252 has this space. Its sign is never stripped or split at."""
 
 
 class Entry(NamedTuple):
@@ -60,8 +63,19 @@ class Source:
     """An open history file. Raises `HistoryError` where the file can't be opened or read as text."""
 
     def __init__(
-        self, path: str | os.PathLike[str], max_memory_mb: float | None = None, *, is_whole: bool = True
+        self,
+        path: str | os.PathLike[str],
+        max_memory_mb: float | None = None,
+        *,
+        is_whole: bool = True,
+        left_out: LeftOut | None = None,
+        loose_words: Unclear | None = None,
+        is_only_shown: bool = False,
     ) -> None:
+        """Open a file. If it `is_only_shown`, no verdict rests on it, so it may be in several encodings."""
+        self.left_out = left_out or LeftOut()
+        self.loose_words = loose_words
+        self._is_only_shown = is_only_shown
         self._max_memory_mb = max_memory_mb
         self.is_whole = is_whole
         """False if the history has further files."""
@@ -79,7 +93,7 @@ class Source:
             reason = error.strerror if isinstance(error, OSError) else error
             raise HistoryError(self.name, None, f"cannot be read: {reason}") from error
         self._ahead = b""
-        self._as_saved = Decoder()
+        self.as_saved = Decoder()
         self._exhausted = False
         self._ends_lines_with_cr = False
 
@@ -114,14 +128,13 @@ class Source:
 
     def skip_title(self, length: int) -> None:
         """Leave out the first bytes, which are whole lines. The other lines keep their numbers."""
-        title = self._ahead[:length]
-        self._ahead = b"\n" * title.count(b"\n") + self._ahead[length:]
-        lines = sum(bool(line.strip()) for line in title.splitlines())
-        self.notes.append(Caveat(f"skipped {lines} of the file's lines, which are a title"))
-
-    def keep_undecodable(self) -> None:
-        """Make `read_text` return lone surrogates for bytes that are not UTF-8, and raise nothing."""
-        self._decoder.errors = "surrogateescape"
+        title, rest = self._ahead[:length], self._ahead[length:]
+        self._ahead = b"\n" * title.count(b"\n") + rest
+        below = rest.split(b"\n", SAMPLE_LINES)[:SAMPLE_LINES]
+        self.left_out.know_names(names_in(as_text(b"\n".join(below))))
+        self.left_out.know_lines(self.name, (line for line in below if b":" in line))
+        for number, line in enumerate(as_text(title).split("\n"), 1):
+            self.left_out.add(self.name, number, line)
 
     def read_text(self, size: int) -> str:
         """Return about `size` more characters; an empty string only at the end of the file.
@@ -131,11 +144,8 @@ class Source:
         text = ""
         while not text and not self._ended:
             data = self._take(size)
-            try:
-                text = self._decoder.decode(data, final=self._ended)
-            except UnicodeDecodeError as error:
-                bad = error.object[: error.start].count(b"\n") + self._newlines + 1
-                raise HistoryError(self.name, bad, "not UTF-8") from error
+            self._refuse_stray_line(HistoryError)
+            text = self._decoder.decode(data, final=self._ended)
             is_line_start = self._has_ended_line
             self._has_ended_line = text.endswith("\n") if text else is_line_start
             text = (text.removeprefix(MARK) if is_line_start else text).replace(f"\n{MARK}", "\n")
@@ -160,18 +170,24 @@ class Source:
             if text:
                 yield self._without_marks(text), False
         if rest:
+            self._refuse_stray_line(TornHistoryError)
             yield self._without_marks(rest), True
 
     def _without_marks(self, lines: bytes) -> bytes:
-        if not self._as_saved.encoding:  # all was ASCII so far
+        if not self.as_saved.encoding:  # all was ASCII so far
             return lines
         return lines.removeprefix(codecs.BOM_UTF8).replace(b"\n" + codecs.BOM_UTF8, b"\n")
 
     def _take(self, held: int) -> bytes:
-        if self._ahead:
-            data, self._ahead = self._ahead, b""
-            return data
-        return self._read_more(held)
+        data, self._ahead = self._ahead or self._read_more(held), b""
+        # A writer that was killed may have left half of a character in the last line.
+        if not (self._exhausted and self.as_saved.stray_line == self.as_saved.line):
+            self._refuse_stray_line(HistoryError)
+        return data
+
+    def _refuse_stray_line(self, kind: type[HistoryError]) -> None:
+        if self.as_saved.stray_line and not self._is_only_shown:
+            raise kind(self.name, self.as_saved.stray_line, self.as_saved.complaint)
 
     def _read_more(self, held: int) -> bytes:
         """Read more for a caller that holds `held` bytes of an unfinished line or entry."""
@@ -194,15 +210,25 @@ class Source:
         return data.replace(b"\r", b"\n") if self._ends_lines_with_cr else data
 
     def _in_utf8(self, data: bytes) -> bytes:
-        was_decided = bool(self._as_saved.encoding)
+        was_decided = bool(self.as_saved.encoding)
         try:
-            converted = self._as_saved.in_utf8(data, is_last=self._exhausted)
+            converted = self.as_saved.in_utf8(data, is_last=self._exhausted)
         except UnicodeError as error:
             raise HistoryError(self.name, None, f"the file is UTF-16, and damaged: {error}") from error
-        if self._as_saved.encoding == CODE_PAGE:
-            if not was_decided:
-                self.notes.append(f"{self.name} is not UTF-8, so it was read as Windows-1252")
-            # Its UTF-8 letters would differ from the same letters in the history's other files.
-            if not self.is_whole and re.search(UTF8_LETTER, data):
-                raise HistoryError(self.name, None, "only a part of it is UTF-8; save all of it as UTF-8")
-        return converted
+        if self.as_saved.encoding != CODE_PAGE:
+            return converted
+        if not was_decided:
+            self.notes.append(f"{self.name} is not UTF-8, so it was read as Windows-1252")
+        return converted.replace(NO_BREAK_SPACE, ITS_SIGN)
+
+
+def refuse_mixed_encodings(sources: Iterable[Source]) -> None:
+    """Raise `HistoryError` if one file of a history has letters in a code page, and another in Unicode.
+
+    The code page is only a guess, so equal letters in the two might differ.
+    """
+    by_kind = {each.as_saved.encoding == CODE_PAGE: each for each in sources if each.as_saved.first_letter}
+    if len(by_kind) > 1:
+        guessed, known = by_kind[True], by_kind[False]
+        mixed = f"not UTF-8, but {known.name} is in Unicode; save all files of the history as UTF-8"
+        raise HistoryError(guessed.name, guessed.as_saved.first_letter, mixed)

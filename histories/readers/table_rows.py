@@ -1,7 +1,8 @@
 """Tells the rows of a table from its other lines.
 
-Titles above the header, comments, repeated headers and rows of totals are skipped, and counted. Empty rows
-and rulers are skipped silently. A line that may be an operation is never skipped: it is a row, or an error.
+Empty rows and rulers hold nothing. Titles above the header, comments, repeated headers and rows of totals go
+to `left_out.py`. If such a line has a cell for each column, it is unclear, unless those cells show that it is
+no operation: they name no function, or have words for the times. Any other line is a row, or an error.
 """
 
 from __future__ import annotations
@@ -12,25 +13,29 @@ from collections import Counter
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
+from ..dialects.vocabulary import CLIENT, END, EVENT, FUNCTION, START, TIME, function_in
 from ..errors import HistoryError
 from .aligned import Aligned
-from .cells import NUMBER
+from .cells import NULLS, NUMBER
+from .left_out import MARKED_AS_COMMENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ..dialects.vocabulary import Hint
     from .source import Source
 
 RULER = re.compile(r"[-+:=| ]*|```\w*")
 """A horizontal rule, or a Markdown fence."""
 ROW_COUNT = re.compile(r"\(?\d+ rows?\b")
 """What a database prints below a table."""
-COMMENT = re.compile(r"#|//|-- ")
+COMMENT = re.compile(r"(?:#|;|//|--(?: |$)|/\*|<!--)+ *")
 NUMBERED = re.compile(r"#[0-9]+")
-"""A client's name, although it begins like a comment."""
+"""A name, although it begins like a comment, unless other rows begin with a bare number."""
 CLOCK = re.compile(r"[0-9]:[0-9][0-9]")
 TOTAL = re.compile(r"(?i)(?:grand |sub-?)?(?:total|sum)s?:?")
 BEGINS_TOTAL = frozenset("tTsSgG")
+MARKED_AS_TOTAL = "is labelled like a row of totals, but may be an operation"
 
 
 class Header(NamedTuple):
@@ -53,10 +58,12 @@ class Rows:
         self._header = header
         self._with_quotes: dict[int, str] = {}
         self._above: dict[int, list[str]] = {}
+        self._left_out = source.left_out
         self._has_rows = False
         self._ends_with_separator = False
         self.names: list[str] = []
-        self.skipped = 0
+        first_cell = rf"(?m)^ *[0-9]+[ {header.separator}]"
+        self._has_bare_numbers = re.search(first_cell.encode(), source.head) is not None
 
     def __iter__(self) -> Iterator[tuple[int, list[str], list[bool] | None]]:
         separator = self._header.separator
@@ -67,13 +74,12 @@ class Rows:
             for row in rows:
                 first = line + 1
                 line = rows.line_num
-                if not (self._is_usual(row) or self._is_row(row, first)):
-                    continue
+                quoted = None
                 if first in with_quotes:  # a line without quotes in the middle of a row is inside a cell
                     text = "".join(with_quotes.pop(number, "") for number in range(first, line + 1))
-                    yield first, row, _quoted(text, separator)
-                else:
-                    yield first, row, None
+                    quoted = _quoted(text, separator)
+                if self._is_usual(row) or self._is_row(row, first, is_quoted=bool(quoted and quoted[0])):
+                    yield first, row, quoted
         except csv.Error as error:
             raise HistoryError(self._source.name, line + 1, f"not a row of a table: {error}") from error
 
@@ -86,7 +92,7 @@ class Rows:
             return False
         return cell.rstrip() not in self.names
 
-    def _is_row(self, row: list[str], line: int) -> bool:
+    def _is_row(self, row: list[str], line: int, *, is_quoted: bool) -> bool:
         """Return whether some cells are a row. Those of the header are kept as the names."""
         cells = [each.strip() for each in row]
         if all(map(RULER.fullmatch, cells)):
@@ -99,9 +105,20 @@ class Rows:
             return False
         if len(cells) == 1 and ROW_COUNT.match(cells[0]):
             return False
-        if self._is_no_operation(cells, line):
-            self.skipped += 1
+        if self._is_header(cells, line):
+            self._left_out.add(self._source.name, line, "the header")
             return False
+        if doubt := self._mark_of(cells, is_quoted=is_quoted):
+            if not (self._fits(cells) and self._may_be_operation(cells)):
+                self._leave_out(cells, line, doubt)
+                return False
+            if not self._left_out.admits(self._source.name, line, doubt):
+                return False
+        elif self._header.separator == "|" and len(cells) == 1:
+            self._leave_out(cells, line, "")
+            return False
+        if self._header.separator == "|":
+            self._left_out.know_lines(self._source.name, ["|".join(row).encode()])
         if not self._has_rows:
             self._match_last_separator(cells)
             self._has_rows = True
@@ -114,35 +131,65 @@ class Rows:
             two = f"two columns are called {doubled[0]}; rename or remove one"
             raise HistoryError(self._source.name, line, two)
         self.names = cells
+        self._left_out.know_names(filter(None, cells))
         for number, title in self._above.items():
-            if self._may_be_operation(title):
-                above = f"this looks like a row, but the header is in line {line}; move the header to the top"
-                raise HistoryError(self._source.name, number, above)
-        self.skipped += len(self._above)
+            self._leave_out(title, number, f"looks like a row, but stands above the header in line {line}")
+
+    def _is_header(self, cells: list[str], line: int) -> bool:
+        """Return whether some cells repeat the header, perhaps as a comment."""
+        filled, named = ([*filter(None, _unmarked(each))] for each in (cells, self.names))
+        if sorted(filled) == sorted(named) and filled != named:
+            other = f"this header has its columns in another order than line {self._header.line}"
+            raise HistoryError(self._source.name, line, f"{other}; give both tables the same order")
+        return filled == named
+
+    def _mark_of(self, cells: list[str], *, is_quoted: bool) -> str:
+        """Return what some cells are marked as, if they are a comment or a row of totals."""
+        label, *others = filter(None, cells)
+        if TOTAL.fullmatch(label) and all(map(NUMBER.fullmatch, others)):
+            return MARKED_AS_TOTAL
+        if NUMBERED.fullmatch(cells[0]) and not self._has_bare_numbers:
+            return ""
+        is_literal = is_quoted and self._fits(cells) and self._may_be_operation(cells)
+        return MARKED_AS_COMMENT if COMMENT.match(cells[0]) and not is_literal else ""
+
+    def _fits(self, cells: list[str]) -> bool:
+        """Return whether there is a cell for each column. The first row may differ by a last separator."""
+        if self._has_rows or len(cells) == len(self.names):
+            return len(cells) == len(self.names)
+        return abs(len(cells) - len(self.names)) == 1 and not max(cells, self.names, key=len)[-1]
 
     def _may_be_operation(self, cells: list[str]) -> bool:
-        """Return whether some cells are about as many as a row's, are mostly filled, and hold a time."""
-        is_filled = len(cells) >= len(self.names) - 1 and 2 * sum(map(bool, cells)) > len(self.names)
-        return is_filled and any(NUMBER.fullmatch(cell) or CLOCK.search(cell) for cell in cells)
+        """Return whether some cells that stand below their names have what each operation needs."""
 
-    def _is_no_operation(self, cells: list[str], line: int) -> bool:
-        """Return whether some cells are a comment, a row of totals, or the header once more."""
-        label, *others = filled = [*filter(None, cells)]
-        named = [*filter(None, self.names)]
-        if sorted(filled) == sorted(named):
-            if filled != named:
-                other = f"this header has its columns in another order than line {self._header.line}"
-                raise HistoryError(self._source.name, line, f"{other}; give both tables the same order")
-            return True
-        if TOTAL.fullmatch(label):
-            return len(filled) < len(named) and all(map(NUMBER.fullmatch, others))
-        if COMMENT.match(cells[0]):
-            if not self._may_be_operation(cells):
-                return True
-            if not NUMBERED.fullmatch(cells[0]):
-                both = "this is a comment, but looks like a row; remove its mark if it happened"
-                raise HistoryError(self._source.name, line, f"{both}, or else delete the line")
-        return self._header.separator == "|" and len(cells) == 1
+        def below(*hints: Hint) -> list[str]:
+            named = zip(self.names, cells, strict=False)
+            return [cell for name, cell in named if any(hint.exactly(name) for hint in hints)]
+
+        functions, clients = below(FUNCTION, EVENT), below(CLIENT)
+        times = [cell for cell in below(START, END, TIME) if cell not in NULLS]
+        is_label = all(TOTAL.fullmatch(cell) for cell in functions if cell) and not any(clients)
+        names_function = any(map(function_in, cells))
+        lacks_function = bool(functions) and (not any(functions) or (bool(clients) and is_label))
+        lacks_time = bool(times) and not re.search("[0-9]", "".join(times))
+        return sum(map(bool, cells)) > 1 and (names_function or not lacks_function) and not lacks_time
+
+    def _leave_out(self, cells: list[str], line: int, doubt: str) -> None:
+        """Note a line that is not read as a row. The `doubt` holds only if it has most of what a row has."""
+        text = self._header.separator.join(cells)
+        bare = _unmarked(cells)
+        bare = bare[1:] if self._header.aligned and not bare[0] else bare
+        if "\n" in text:
+            doubt = "opens a quotation that takes in the lines after it"
+        elif len(bare) == len(self.names):
+            doubt = doubt if self._may_be_operation(bare) else ""
+        else:
+            is_filled = len(bare) >= len(self.names) - 1 and 2 * sum(map(bool, bare)) > len(self.names)
+            has_time = any(NUMBER.fullmatch(cell) or CLOCK.search(cell) for cell in bare)
+            # Any sentence has many cells in an aligned table, so it takes both signs there.
+            signs = has_time + any(map(function_in, bare))
+            doubt = doubt if is_filled and signs > bool(self._header.aligned) else ""
+        self._left_out.add(self._source.name, line, text, doubt)
 
     def _match_last_separator(self, first_row: list[str]) -> None:
         """Allow for a separator at the end of each row but not of the header, or the other way round."""
@@ -161,15 +208,16 @@ class Rows:
     def _blocks(self) -> Iterator[list[str]]:
         """Yield the lines of each block, and keep those with quotes, which the csv module discards."""
         for block in self._source.blocks():
-            try:
-                text = block.text.decode()
-            except UnicodeDecodeError as error:
-                number = block.first + block.text.count(b"\n", 0, error.start)
-                raise HistoryError(self._source.name, number, "not UTF-8") from error
+            text = block.text.decode()
             lines = [f"{line}\n" for line in self._header.separated(text.removesuffix("\n").split("\n"))]
             if '"' in text:
                 self._with_quotes.update(each for each in enumerate(lines, block.first) if '"' in each[1])
             yield lines
+
+
+def _unmarked(cells: list[str]) -> list[str]:
+    mark = COMMENT.match(cells[0])
+    return [cells[0][mark.end() :], *cells[1:]] if mark else cells
 
 
 def _quoted(text: str, separator: str) -> list[bool]:

@@ -23,7 +23,7 @@ from splitbrain.histories.history import OK
 from splitbrain.histories.on_demand import OnDemand
 
 from ...errors import UsageError
-from ..loading import interpreted
+from ..loading import interpreted, load_with_notes
 from ..observations import unjudged_results
 from .engine import Alternative, reconsider, withdrawn
 
@@ -82,6 +82,24 @@ def try_other_readings(
     source = partial(_other_readings, log, stated, prepare)
     result, new_remarks = reconsider(result, case, source, lambda: _left_open(every_answer))
     return result, remarks + new_remarks
+
+
+def try_notes(
+    invalid: CheckResult, case: HistoryToDecide, stated: CheckOptions, prepare: Prepare
+) -> tuple[CheckResult, list[str]]:
+    """Return `invalid`, made unknown if a note in the native format would explain it away, and remarks."""
+    log = case.history.log
+    if ANY in stated.ignore or (log is not None and not log.is_native):
+        return invalid, []
+    try:
+        log = load_with_notes(case.history, stated) or log
+    except HistoryError:  # such as too many different fields: a key would be in all entries
+        return invalid, []
+    if log is None or not (questions := log.questions_about_notes()):
+        return invalid, []
+    every_answer = [answer for question in questions for answer in question.alternatives]
+    source = partial(_other_readings, log.asking_also(questions), stated, prepare)
+    return reconsider(invalid, case, source, lambda: _left_open(every_answer))
 
 
 def _left_open(answers: Sequence[Answer]) -> str:

@@ -6,7 +6,7 @@ import json
 import re
 from typing import TYPE_CHECKING
 
-from ...decoding import Decoder
+from ...decoding import Decoder, as_text
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -29,7 +29,7 @@ def is_replay_file(path: Path) -> bool:
     if not DECLARATION.search(head):
         return False
     try:  # a history may hold these words in a value
-        first, _ = json.JSONDecoder().raw_decode(head.decode(errors="replace").lstrip())
+        first, _ = json.JSONDecoder().raw_decode(as_text(head).lstrip())
     except (ValueError, RecursionError):
         return head.lstrip().startswith(b"{")
     return isinstance(first, dict) and first.get("format") == "splitbrain-replay"
