@@ -72,7 +72,7 @@ def detect(source: Source) -> str:
             source.name, None, "this is an archive: unpack it, or save it as CSV if it is a spreadsheet"
         )
     if head[:20].lower().startswith(PAGES):
-        page = "this is a web page, not a history; beside Jepsen's timeline.html, the history is history.edn"
+        page = f"this is a web page, {EXPECTED}; beside Jepsen's timeline.html, the history is history.edn"
         raise NoHistoryError(source.name, None, page)
     if PYTHON_LIST.match(head):
         raise NoHistoryError(

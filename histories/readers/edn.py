@@ -238,7 +238,7 @@ class _Parser:
             if tag in DISCARDS:
                 if not self._stack:
                     self._flaws.clear()
-                    self.comments += [(self._began, repr(value))] * (tag == "#_")
+                    self.comments += [(self._began, f"#_ {value!r}")] * (tag == "#_")
                 return
             value = tagged(tag, value)
         if self._stack:

@@ -35,6 +35,7 @@ PIECE = re.compile(
 )
 """What is left of an operation without its process. The maps in Jepsen's analysis have other spaces."""
 COMMENTED = re.compile(rf"\s*(?:{COMMENT})".encode())
+SECOND = re.compile(r"\s(?:[0-9]++|:nemesis)\s++:(?:invoke|ok|fail|info)\s++:[\w-]++\s")
 KEYWORD = re.compile(r":\S+")
 MAX_CACHED_TEXTS, MAX_CACHED_TEXT_CHARS = 1024, 80
 """Size of the parse cache, and the longest cached text in characters. Logs repeat a few texts."""
@@ -100,6 +101,8 @@ def _fields(kind: str, rest: str, *, operation: bool, keys: MapKeys | None = Non
     function = FUNCTION.match(rest)
     if function is None:
         raise ValueError(f"found {rest[:40]!r} after :{kind}, expected a function such as :read")
+    if SECOND.search(rest):
+        raise ValueError("found a second operation in the line; put it on a line of its own")
     told = _value_and_error(kind, function["rest"] or "", keys, operation=operation)
     return {"type": kind, "f": function["f"], **told}
 
@@ -117,6 +120,8 @@ def _value_and_error(kind: str, text: str, keys: MapKeys | None, *, operation: b
     if kind in {"fail", "info"} and operation and len(forms) == 1 and KEYWORD.match(text):
         return {"error": forms[0]}
     fields: dict[str, Any] = {"value": forms[0] if forms else None}
+    if len(forms) > 1 and kind == "invoke" and operation:
+        raise ValueError("something follows the value of an invocation, expected the end of the line")
     if len(forms) > 1:
         fields["error"] = forms[1] if len(forms) == 2 else forms[1:]
     return fields

@@ -158,7 +158,8 @@ class _OwnLines(NamedTuple):
         if "\0" in line.shape:
             return "has null bytes, which may have replaced an operation"
         if not self.names.isdisjoint(names_in(line.shape)):
-            return "names a field of the log's operations, but can't be read as one"
+            is_comment = re.match(COMMENT, line.shape)
+            return MARKED_AS_COMMENT if is_comment else "names a field of the operations, but can't be read as one"
         torn_name, sign, _ = line.shape.partition("=")
         is_end = (line.depth < 0 and "}\n" in self.ends) or (
             sign and "=" in self.ends and any(name.endswith(torn_name) for name in self.names)

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..coded import Coded, combined
 from ..dialects.opening import Fields
-from ..dialects.vocabulary import ERROR, MESSAGE, is_no_error, means_something
+from ..dialects.vocabulary import ERROR, MESSAGE, function_in, is_no_error, means_something
 from ..errors import HistoryError
 from .cells import FLAGS, from_json, parsed
 from .dates import is_date
@@ -70,6 +70,10 @@ MAX_NAMES = 60
 
 def names_operation(line: str) -> bool:
     return _are_of_operation(name for name, _ in PAIR.findall(line))
+
+
+def names_function(line: str) -> bool:
+    return any(function_in(value) for _, value in PAIR.findall(line))
 
 
 def _are_of_operation(names: Iterable[str]) -> bool:

@@ -24,7 +24,7 @@ EDN_LINES = """\
 {:process :nemesis, :type :info, :f :start, :value nil}
 
 {:process 1, :type :invoke, :f :cas, :value [2 4]} ; another
-#_ {:process 9, :type :invoke}
+#_ {:nodes 5, :seed 9}
 {:process 4, :type :ok, :f :read, :value 3}
 {:process 1, :type :info, :f :cas, :value [2 4], :error :timed-out}
 """
@@ -195,9 +195,7 @@ def test_the_line_of_a_bad_byte_is_counted_over_all_that_was_read(refusal, monke
     monkeypatch.setattr("splitbrain.histories.readers.edn.CHUNK_BYTES", 8)
     monkeypatch.setattr("splitbrain.histories.readers.json_array.CHUNK_BYTES", 8)
     text, name = SAMPLES[sample]
-    # EDN keeps a bad byte in a field that is not used, so there it stands in the name of the field.
-    good, bad = (b":error", b":err\xffr") if name.startswith("edn") else (b"timed-out", b"timed\xffout")
-    error = refusal(text.encode("utf-8-sig").replace(good, bad), format=name)
+    error = refusal(text.encode("utf-8-sig").replace(b"timed-out", b"timed\xffout"), format=name)
     assert error.message.startswith("not UTF-8")
     assert error.line == text[: text.index("timed-out")].count("\n") + 1
 

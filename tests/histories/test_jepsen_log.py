@@ -14,7 +14,7 @@ def test_other_messages_are_skipped_and_mentioned(write):
     history = read_history(write(text))
     assert len(history) == 1
     assert history[0].invoke == 0
-    assert history.notes == ("2 lines of the log were skipped because they are not operations",)
+    assert history.notes == ("skipped 2 of the file's lines, which are no operations: 1 and 3",)
 
 
 @pytest.mark.parametrize("kind", ["fail", "info"])

@@ -73,12 +73,12 @@ def test_aligned_columns_may_have_empty_cells_and_spaces_in_them(write):
 @pytest.mark.parametrize(
     ("text", "line", "cause"),
     [
-        (WRITE + NAMES + READ, 1, "move the header to the top"),
-        ((WRITE + NAMES + READ).replace(",", " "), 1, "move the header to the top"),
-        ("c1,write,door,red,10:00:01,10:00:02\n" + NAMES + READ, 1, "move the header to the top"),
+        (WRITE + NAMES + READ, 1, "above the header"),
+        ((WRITE + NAMES + READ).replace(",", " "), 1, "above the header"),
+        ("c1,write,door,red,10:00:01,10:00:02\n" + NAMES + READ, 1, "above the header"),
         (f"{NAMES}{WRITE}#2,write,door,blue,3\n", 3, "5 cells"),
-        (f"{NAMES}{WRITE}# {READ}", 3, "delete the line"),
-        (f"{NAMES}{WRITE}# {READ}".replace(",", " "), 3, "delete the line"),
+        (f"{NAMES}{WRITE}# {READ}", 3, "--unclear-lines skip"),
+        (f"{NAMES}{WRITE}# {READ}".replace(",", " "), 3, "--unclear-lines skip"),
         (f"{NAMES}{WRITE}client,op,key,value,end,start\n{READ}", 3, "another order"),
         (f"{NAMES}c1,write,door,red,1,2,\nc2,write,door,dark,red,3,4\n", 3, "a last separator"),
         (f"{NAMES}{WRITE}c2,write,door,dark,red,3,\n", 3, "7 cells"),

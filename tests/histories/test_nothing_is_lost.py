@@ -124,13 +124,12 @@ def test_a_put_that_answered_false_may_or_may_not_have_happened(check, read, val
     )
 
 
-@pytest.mark.parametrize(
-    ("other", "valid"), [('{"nodes": 3}', True), ('{"f": "read", "value": 5}', "unknown")]
-)
-def test_a_log_skips_other_objects_unless_they_look_like_operations(check, other, valid):
-    verdict = check(f"INFO {other}\n" + lines(("write", 1, 1), ("read", None, 1), prefix="INFO "))
-    assert verdict.valid == valid
-    assert "skipped" in " ".join(verdict.remarks)
+def test_a_log_skips_other_objects_unless_they_look_like_operations(check):
+    operations = lines(("write", 1, 1), ("read", None, 1), prefix="INFO ")
+    verdict = check('INFO {"nodes": 3}\n' + operations)
+    assert (verdict.valid, "line 1 was skipped" in " ".join(verdict.remarks)) == (True, True)
+    with pytest.raises(splitbrain.HistoryError, match=r"line 1: .* but no type"):
+        check('INFO {"f": "read", "value": 5}\n' + operations)
 
 
 def test_an_empty_cell_of_applied_says_nothing(check):

@@ -5,8 +5,9 @@ import json
 import pytest
 
 from splitbrain.histories import HistoryError, build_history, read_history
-from splitbrain.histories.readers.cells import Cells
+from splitbrain.histories.readers.cells import Cells, DecimalMarks
 from splitbrain.histories.readers.moments import Moments
+from splitbrain.histories.readers.spellings import Spelled
 from splitbrain.main import main
 
 NAMES = "client,op,value,start,end\n"
@@ -75,7 +76,10 @@ def test_a_date_that_is_impossible_or_incomplete_is_refused(told):
     ],
 )
 def test_a_number_is_read_as_its_table_writes_numbers(separator, others, text, value):
-    found = Cells(separator, [*others, text]).value(text)
+    marks = DecimalMarks()
+    first, *_ = map(Cells(separator, marks).cell, [text, *others])
+    found = marks.settled(first)
+    found = found.value if type(found) is Spelled else found
     assert (found, type(found)) == (value, type(value))
 
 

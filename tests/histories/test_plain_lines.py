@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.histories import HistoryError, read_history
+from splitbrain.histories import HistoryError, Names, read_history
 from splitbrain.histories.builder import HistoryBuilder
 from splitbrain.histories.readers.json_lines import parse_object
 
@@ -26,7 +26,7 @@ FIELDS = {
     "error": (None, "timeout", ["a", 2**70]),
 }
 """What a field may hold, right and wrong."""
-LOG = "--format log skips"
+LOG = "use --unclear-lines skip"
 SPLITS = ("\n", "\n\n", "\r\n", " \n ", ",", "},{", "\n{}", "]\n[", ',"a":[\n', '"\n"', "{", ":")
 
 
@@ -111,11 +111,9 @@ def test_lines_without_an_object_are_answered_with_the_way_to_leave_them_out(tmp
     path.write_text('{"process":0,"type":"invoke","f":"a"}\nready\n{"process":0,"type":"ok","f":"a"}\n')
     with pytest.raises(HistoryError, match=LOG):
         read_history(path)
-    history = read_history(path, format="log")
-    assert (len(history), history.notes) == (
-        1,
-        ("skipped 1 of the log's lines, for lack of a JSON object or of pairs such as op=read",),
-    )
+    history = read_history(path, names=Names(unclear_lines="skip"))
+    assert len(history) == 1
+    assert history.notes == ("skipped 1 of the file's lines, as --unclear-lines skip says: 2",)
 
 
 @pytest.mark.parametrize(

@@ -99,7 +99,7 @@ def test_one_of_several_files_that_is_damaged_before_its_first_letter_is_refused
 
     write("a.jsonl", 0, "write")
     write("b.jsonl", 1, "read", b'"note": "\xff", ')
-    with pytest.raises(HistoryError, match=r"b\.jsonl: only a part of it is UTF-8"):
+    with pytest.raises(HistoryError, match=r"b\.jsonl, line 1: in UTF-8, but"):
         read_files(sorted(tmp_path.iterdir()))
 
 
