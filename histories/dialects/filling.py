@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from array import array
-from collections import defaultdict
-from itertools import count, islice
+from collections import Counter, defaultdict
+from itertools import count, filterfalse, islice
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.limits import FIELDS
@@ -15,6 +15,7 @@ from ..readers.cells import Ambiguous, DecimalMarks
 from ..readers.dates import Dates, is_date
 from .opening import CrowdedError, Fields, Shapes, is_within, opened, too_many_fields
 from .records import Members, Table
+from .vocabulary import is_part_of_operation
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Sequence
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
 RECORDS_PER_BATCH = 2000
 MAX_REMEMBERED = 1 << 17
 """So many different values of a field are looked up when it has one again."""
+RARE, MAX_RARE = "rare_fields", 100
+"""If more fields than this are in only one record each, they become one field, and so one question."""
 MIN_UNIQUE = 1000
 """If a batch of so many cells repeats none, they are ids or times, which are not looked up."""
 
@@ -78,6 +81,7 @@ class Filling:
         self._columns: dict[str, _Growing] = defaultdict(_Growing)
         self._late: list[tuple[range, str]] = []
         self._shapes = Shapes()
+        self.has_open_ends = False
         self.decimal_marks = DecimalMarks()
 
     def __len__(self) -> int:
@@ -151,6 +155,29 @@ class Filling:
         if self.decimal_marks.are_needed:
             settled = self.decimal_marks.settled
             cells |= {path: own.map(settled) for path, own in cells.items() if Ambiguous in own.kinds}
+        layouts = _with_rare_fields_as_one(layouts, cells)
         self._layouts = _Growing()
         self._columns.clear()
-        return Table(self.sources, self._lines, layouts.unified(), cells)
+        return Table(self.sources, self._lines, layouts.unified(), cells, has_open_ends=self.has_open_ends)
+
+
+def _with_rare_fields_as_one(
+    layouts: Coded[tuple[str, ...]], cells: dict[str, Coded[Any]]
+) -> Coded[tuple[str, ...]]:
+    """Move the fields that only one record has into the column `RARE`, and return the new layouts."""
+    if len(cells) <= MAX_RARE or RARE in cells:
+        return layouts
+    uses = Counter[str]()
+    for paths, amount in layouts.counts().items():
+        uses.update(dict.fromkeys(paths, amount))
+    outermost = {path for path, amount in uses.items() if amount == 1 and "." not in path}
+    outermost = set(filterfalse(is_part_of_operation, outermost))
+    rare = {path for path in uses if path.partition(".")[0] in outermost and uses[path] == 1}
+    if len(rare) <= MAX_RARE:
+        return layouts
+    places = layouts.where(rare.intersection)
+    texts = [" ".join(f"{path}={cells[path][at]}" for path in layouts[at] if path in rare) for at in places]
+    for path in rare:
+        del cells[path]
+    cells[RARE] = Coded.merged(len(layouts), [(places, Coded.apart(texts))])
+    return layouts.map(lambda paths: tuple(dict.fromkeys(RARE if each in rare else each for each in paths)))

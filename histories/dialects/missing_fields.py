@@ -6,7 +6,8 @@ operations count as timeouts.
 
 An outcome is missing only if other answers of the function spell success in that field. A field that stands
 only in failures, such as an error, says by its absence that all went well. An empty cell and an explicit null
-are recorded results. So is a missing `value` in the native format, which defines it as null.
+are recorded results. So is a missing `value` in the native format, which defines it as null, unless its line is
+one of pairs: nothing shows where such a line should have ended.
 
 Go's `omitempty` leaves out `found: false`, and the empty value with it. So nothing is asked about a read that
 lacks both, if other reads have that flag and it is true in all of them. A delete that lacks the flag, while
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
 
 
 def ask_about_missing_fields(guess: Guess) -> None:
-    if guess.is_native:
+    if guess.is_native and not guess.table.has_open_ends:
         return
     for function in guess.calls:
         for path in [*_lacking(guess, function)]:

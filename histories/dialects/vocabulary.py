@@ -20,7 +20,7 @@ _PART = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
 @cached
 def plain(name: str) -> str:
     """Normalise a name: drop case, separators and a trailing unit in brackets."""
-    return re.sub(r"[ _@-]|\(.*\)$|\?$", "", name).lower()
+    return re.sub(r"[ _@-]|\([^()]*+\)$|\?$", "", name).lower()
 
 
 @cached

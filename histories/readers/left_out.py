@@ -159,7 +159,11 @@ class _OwnLines(NamedTuple):
             return "has null bytes, which may have replaced an operation"
         if not self.names.isdisjoint(names_in(line.shape)):
             is_comment = re.match(COMMENT, line.shape)
-            return MARKED_AS_COMMENT if is_comment else "names a field of the operations, but can't be read as one"
+            return (
+                MARKED_AS_COMMENT
+                if is_comment
+                else "names a field of the operations, but can't be read as one"
+            )
         torn_name, sign, _ = line.shape.partition("=")
         is_end = (line.depth < 0 and "}\n" in self.ends) or (
             sign and "=" in self.ends and any(name.endswith(torn_name) for name in self.names)

@@ -88,11 +88,12 @@ def entry_in(
     names, values, gaps = parts[::3], parts[1::3], parts[2::3]
     if len(names) < MIN_PAIRS and sum(map(means_something, names)) < 2:
         return None
+    must_ask = loose_words is None and _are_of_operation(names)
     for place, gap in enumerate(gaps):
         if gap != " " and not SEPARATOR.fullmatch(gap):
             whole = (values[place] + gap).rstrip("| \t\r").lstrip()
             is_clear = _takes_words(names[place], values[place], whole)
-            if not (is_clear or loose_words) and _are_of_operation(names):
+            if must_ask and not is_clear:
                 raise HistoryError(source, number, _about_loose_words(names[place], values[place], gap))
             if is_clear or loose_words != "skip":
                 values[place] = whole

@@ -286,8 +286,9 @@ def test_only_a_plain_value_of_the_outer_object_is_the_initial_one(check, beside
     assert check(json.dumps({**beside, "operations": list(map(json.loads, rows.splitlines()))}))[0] == code
 
 
-def test_infinity_in_a_field_that_only_resembles_an_end_is_refused(check):
-    assert check(whole({"op": "write", "value": 1, "pending": float("inf")}))[0] == 64
+def test_infinity_in_a_field_that_only_resembles_an_end_is_not_taken_for_null(check):
+    code, said = check(whole({"op": "write", "value": 1, "pending": float("inf")}))
+    assert (code, "These fields were not checked: pending" in said) == (0, True)
 
 
 PUT = {"op": "put", "key": "a", "value": "v1"}

@@ -50,7 +50,7 @@ marking_the_fault = st.tuples(values | st.none(), values).map(lambda two: [two[a
     options=st.sampled_from([{}, {"rename": {"unused": "fail"}}]),
 )
 @example("two winners", "edn", {"site": [None, None, "oslo", "paris", None]}, False, {})
-def test_further_fields_never_change_the_verdict(
+def test_further_fields_at_most_put_a_violation_in_question(
     tmp_path_factory, history, form, fields, in_invocations, options
 ):
     calls, valid = HISTORIES[history]
@@ -60,7 +60,11 @@ def test_further_fields_never_change_the_verdict(
             line.update({name: each[at // 2] for name, each in fields.items() if each[at // 2] is not None})
     file = tmp_path_factory.getbasetemp() / "with-further-fields"
     file.write_text(FORMATS[form](lines))
-    assert splitbrain.check(file, **options).valid is valid
+    verdict = splitbrain.check(file, **options)
+    if verdict.valid == "unknown" and not valid:
+        assert "--ignore" in verdict.reason
+        verdict = splitbrain.check(file, ignore=list(fields), **options)
+    assert verdict.valid is valid
 
 
 def test_the_manual_lists_the_fields_that_are_no_notes():

@@ -51,7 +51,9 @@ class Sample(NamedTuple):
     has_times: bool
 
     def content(self, lines=None):
-        return "".join(f"{line}\n" for line in [*self.header, *(self.lines if lines is None else lines)]).encode()
+        return "".join(
+            f"{line}\n" for line in [*self.header, *(self.lines if lines is None else lines)]
+        ).encode()
 
 
 def _operations(random, count, *, is_broken, values, keys):
@@ -68,7 +70,14 @@ def _records(operations, *, are_events, clock):
     for number, (function, key, value) in enumerate(operations):
         start, end = clock(10 * number + 10), clock(10 * number + 15)
         if not are_events:
-            yield {"client": number % 3, "op": function, "key": key, "value": value, "start": start, "end": end}
+            yield {
+                "client": number % 3,
+                "op": function,
+                "key": key,
+                "value": value,
+                "start": start,
+                "end": end,
+            }
             continue
         f = {"put": "write", "get": "read"}[function]
         for kind, time in (("invoke", start), ("ok", end)):
@@ -103,7 +112,9 @@ def _edn(value):
 
 
 def _jepsen(record):
-    return "INFO  jepsen.util - " + "\t".join(_edn(record[name]) for name in ("process", "type", "f", "value"))
+    return "INFO  jepsen.util - " + "\t".join(
+        _edn(record[name]) for name in ("process", "type", "f", "value")
+    )
 
 
 LINES = {
@@ -131,7 +142,9 @@ def sample(seed, count=None):
     is_jepsens = form == "Jepsen's log"
     values = random.choice(VALUES[:4] if is_jepsens else VALUES)
     keys = ("x", "x") if is_jepsens else random.choice(KEYS)
-    operations = _operations(random, count or random.choice([4, 8, 12]), is_broken=is_broken, values=values, keys=keys)
+    operations = _operations(
+        random, count or random.choice([4, 8, 12]), is_broken=is_broken, values=values, keys=keys
+    )
     are_events = is_jepsens or form == "edn" or random.random() < 0.4
     clock = _date if not are_events and random.random() < 0.3 else int
     records = list(_records(operations, are_events=are_events, clock=clock))
@@ -173,7 +186,9 @@ def damaged(log, random):
 
 def in_files(log, random):
     """Return the contents of two or three files. No operation is in two, and each file has one."""
-    ends = [at + 1 for at, line in enumerate(log.lines[:-1]) if "invoke" not in line and line not in UNRELATED]
+    ends = [
+        at + 1 for at, line in enumerate(log.lines[:-1]) if "invoke" not in line and line not in UNRELATED
+    ]
     ends = [at for at in ends if log.lines[at] not in UNRELATED]
     cuts = sorted(random.sample(ends, min(len(ends), random.choice([1, 2]))))
     return [log.content(log.lines[start:end]) for start, end in zip([0, *cuts], [*cuts, None], strict=True)]
