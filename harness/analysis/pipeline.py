@@ -138,16 +138,12 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         from .interpretations.ties import keep_client_order
 
         results[0], history = keep_client_order(results[0], case)
-    if (history.unread or history.log or _has_outer_fields(history)) and not of_run:
+    has_open_fields = history.unread or history.log or _has_outer_fields(history)
+    if (has_open_fields or results[0].valid is False) and not of_run:
         from .interpretations.fields import try_other_readings
 
         results[0], reading_remarks = try_other_readings(results[0], case, stated, case_of)
         remarks += reading_remarks
-    if results[0].valid is False and not of_run:
-        from .interpretations.fields import try_notes
-
-        results[0], on_notes = try_notes(results[0], case, stated, case_of)
-        remarks += on_notes
     if _may_have_lagged(results[0], case):
         from .staleness import with_staleness
 

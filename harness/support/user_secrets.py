@@ -112,6 +112,8 @@ class Secrets:
 
     def add_assigned(self, text: str) -> None:
         """Add the secrets that a command or a campaign's file gives to options, settings or URLs."""
+        # A file is read as UTF-8 even if the locale has no such letters, unlike a command's words.
+        text = os.fsdecode(text.encode(errors="surrogateescape"))
         text = PLACEHOLDER.sub("*", text)
         self.add_passwords_of_urls(text)
         for name, value in _assignments(text):

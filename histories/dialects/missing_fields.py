@@ -6,8 +6,8 @@ operations count as timeouts.
 
 An outcome is missing only if other answers of the function spell success in that field. A field that stands
 only in failures, such as an error, says by its absence that all went well. An empty cell and an explicit null
-are recorded results. So is a missing `value` in the native format, which defines it as null, unless its line is
-one of pairs: nothing shows where such a line should have ended.
+are recorded results. So is a missing `value` in the native format, which defines it as null, unless its line
+is one of pairs: nothing shows where such a line should have ended.
 
 Go's `omitempty` leaves out `found: false`, and the empty value with it. So nothing is asked about a read that
 lacks both, if other reads have that flag and it is true in all of them. A delete that lacks the flag, while

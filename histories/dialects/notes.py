@@ -1,9 +1,9 @@
 """Asks about the notes of a history in the native format, if one of them would explain a violation away.
 
 A note is an extra field that is not read (`further_fields.py`). It may be the key under a name such as
-`service`, or say that an operation was refused. A pass never raises these questions, and a violation does only
-if one of the answers removes it. A note whose name says who answered, or when, is not asked about: that one
-node gives wrong answers is the very bug that we look for.
+`service`, or say that an operation was refused. A pass never raises these questions, and a violation does
+only if one of the answers removes it. A note whose name says who answered, or when, is not asked about: that
+one node gives wrong answers is the very bug that we look for.
 """
 
 from __future__ import annotations

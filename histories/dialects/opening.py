@@ -10,8 +10,8 @@
 An object keeps its own column too, since it may be a value. That has only the names of its `Members`, unless
 one of them was rewritten.
 
-Each column is as long as the log. So an object whose members keep getting new names, as in {"user7": 7}, is one
-value in all records, and `Shapes` notices that.
+Each column is as long as the log. So an object whose members keep getting new names, as in {"user7": 7}, is
+one value in all records, and `Shapes` notices that.
 """
 
 from __future__ import annotations

@@ -241,7 +241,7 @@ class RowMaker:
         """Return the records that name no function or event, but may be pieces of operations.
 
         Such a record has a field with a role, other than the time of its line. Or else nothing shows that it
-        is the logger's own: it has no message, and no field that operations lack, except for a torn first one.
+        is the logger's own: it has no message, and no field that operations lack, but for a torn first one.
         """
         table = self._table
         roles = ("client", "function", "event", "key", "argument", "expected", "result", "start", "end")

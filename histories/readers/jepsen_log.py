@@ -36,6 +36,8 @@ PIECE = re.compile(
 """What is left of an operation without its process. The maps in Jepsen's analysis have other spaces."""
 COMMENTED = re.compile(rf"\s*(?:{COMMENT})".encode())
 SECOND = re.compile(r"\s(?:[0-9]++|:nemesis)\s++:(?:invoke|ok|fail|info)\s++:[\w-]++\s")
+NEED_VALUES = frozenset({("ok", "read"), ("invoke", "write"), ("invoke", "cas")})
+"""Jepsen prints even nil, so such a line without a value has lost its end."""
 KEYWORD = re.compile(r":\S+")
 MAX_CACHED_TEXTS, MAX_CACHED_TEXT_CHARS = 1024, 80
 """Size of the parse cache, and the longest cached text in characters. Logs repeat a few texts."""
@@ -101,6 +103,10 @@ def _fields(kind: str, rest: str, *, operation: bool, keys: MapKeys | None = Non
     function = FUNCTION.match(rest)
     if function is None:
         raise ValueError(f"found {rest[:40]!r} after :{kind}, expected a function such as :read")
+    if operation and not function["rest"] and (kind, function["f"]) in NEED_VALUES:
+        raise ValueError(
+            f"the line ends after :{function['f']}, expected a value; write nil if there was none"
+        )
     if SECOND.search(rest):
         raise ValueError("found a second operation in the line; put it on a line of its own")
     told = _value_and_error(kind, function["rest"] or "", keys, operation=operation)

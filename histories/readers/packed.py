@@ -83,7 +83,7 @@ class Opened:
 
 
 class _Streams(io.RawIOBase):
-    """The content of all streams of bzip2 or xz. `bz2.open` and `lzma.open` stop silently at a damaged one."""
+    """All streams of bzip2 or xz. `bz2.open` and `lzma.open` stop silently at a damaged one."""
 
     def __init__(self, packed: _Counted, *, is_xz: bool) -> None:
         import bz2

@@ -61,7 +61,7 @@ SPECIAL = {
     **FLAGS,
 }
 QUOTED = re.compile(r"'[^']*'")
-BRACKETS = ("{}", "()", "[]")
+BRACKETS = {"{": "}", "(": ")", "[": "]"}
 MIN_PAIRS = 3
 """A line with fewer pairs is an entry only if their names mean something."""
 MAX_NAMES = 60
@@ -121,8 +121,8 @@ def _is_moment(text: str) -> bool:
 
 def _about_loose_words(name: str, value: str, words: str) -> str:
     return (
-        f"{words.strip()[:40]!r} stands after {name}={value[:40]}, and has no name. If such words belong to the "
-        "value before them, use --unclear-words read. If they say nothing, use --unclear-words skip"
+        f"{words.strip()[:40]!r} stands after {name}={value[:40]}, and has no name. If such words belong "
+        "to the value before them, use --unclear-words read. If they say nothing, use --unclear-words skip"
     )
 
 
@@ -199,9 +199,11 @@ def _without_punctuation(prefix: str, values: list[str]) -> list[str]:
     """Strip what Java's `toString` puts around values, as in `Event{client='c1', op=READ, key=a}`."""
     *first, last = values
     has_commas = 2 * sum(text.endswith(",") for text in values) >= len(values)
-    if not (has_commas or prefix.endswith(("{", "(", "["))):
+    if not (has_commas or prefix[-1:] in BRACKETS):
         return values
-    is_closed = any(last.endswith(end) and last.count(end) > last.count(start) for start, end in BRACKETS)
+    is_closed = any(
+        last[-1:] == end and last.count(end) > last.count(start) for start, end in BRACKETS.items()
+    )
     bare = [*(text.removesuffix("," * has_commas) for text in first), last[:-1] if is_closed else last]
     return [json.dumps(text[1:-1]) if has_commas and QUOTED.fullmatch(text) else text for text in bare]
 

@@ -26,7 +26,7 @@ CHUNK_BYTES = 1 << 18
 MARK = "\N{BYTE ORDER MARK}"
 """It begins a line where two files were joined, and is dropped there."""
 NO_BREAK_SPACE, ITS_SIGN = "\N{NO-BREAK SPACE}".encode(), "\N{OPEN BOX}".encode()
-"""Other code pages have a letter where Windows-1252 has this space. Its sign is never stripped or split at."""
+"""Other code pages have a letter where Windows-1252 has this space. Nothing strips its sign."""
 
 
 class Entry(NamedTuple):

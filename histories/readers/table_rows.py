@@ -103,19 +103,7 @@ class Rows:
         if not self.names:
             self._take_header(cells, line)
             return False
-        if len(cells) == 1 and ROW_COUNT.match(cells[0]):
-            return False
-        if self._is_header(cells, line):
-            self._left_out.add(self._source.name, line, "the header")
-            return False
-        if doubt := self._mark_of(cells, is_quoted=is_quoted):
-            if not (self._fits(cells) and self._may_be_operation(cells)):
-                self._leave_out(cells, line, doubt)
-                return False
-            if not self._left_out.admits(self._source.name, line, doubt):
-                return False
-        elif self._header.separator == "|" and len(cells) == 1:
-            self._leave_out(cells, line, "")
+        if self._is_left_out(cells, line, is_quoted=is_quoted):
             return False
         if self._header.separator == "|":
             self._left_out.know_lines(self._source.name, ["|".join(row).encode()])
@@ -125,6 +113,21 @@ class Rows:
         if len(cells) != len(self.names) or (self._ends_with_separator and cells[-1]):
             raise HistoryError(self._source.name, line, self._misfit(cells))
         return True
+
+    def _is_left_out(self, cells: list[str], line: int, *, is_quoted: bool) -> bool:
+        """Return whether a line below the header is not read as a row."""
+        if len(cells) == 1 and ROW_COUNT.match(cells[0]):
+            return True
+        if self._is_header(cells, line):
+            self._left_out.add(self._source.name, line, "the header")
+            return True
+        doubt = self._mark_of(cells, is_quoted=is_quoted)
+        if doubt and self._fits(cells) and self._may_be_operation(cells):
+            return not self._left_out.admits(self._source.name, line, doubt)
+        if doubt or (self._header.separator == "|" and len(cells) == 1):
+            self._leave_out(cells, line, doubt)
+            return True
+        return False
 
     def _take_header(self, cells: list[str], line: int) -> None:
         if doubled := [name for name, count in Counter(cells).items() if name and count > 1]:

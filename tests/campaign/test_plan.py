@@ -1,6 +1,9 @@
 """Plans: what they combine, and what is said of a mistake before anything runs."""
 
+import os
 import re
+import subprocess
+import sys
 
 import pytest
 
@@ -133,6 +136,22 @@ def test_a_dry_run_lists_the_tests_warns_of_a_short_budget_and_writes_nothing(tm
     assert re.search(r"paxos on sim +50%", printed)
     assert "some of the 2 tests will have no run" in printed
     assert not (tmp_path / "store").exists()
+
+
+def test_any_number_may_stand_in_quotes(tmp_path):
+    text = "runs = {0}3{0}\nseed = {0}7{0}\nfalse-alarms = {0}0.05{0}\n"
+    text += '[[tests]]\nsystem = "raft"\nnodes = {0}3{0}\nweight = {0}2{0}\nrate = {0}50{0}\n'
+    assert plan_of(tmp_path, text.format('"')) == plan_of(tmp_path, text.format(""))
+
+
+def test_a_plan_may_have_letters_that_the_locale_lacks(tmp_path):
+    (tmp_path / "night.toml").write_bytes('hours = 1\n[[tests]]\nsystem = "raft" # für\n'.encode())
+    command = [sys.executable, "-m", "splitbrain", "campaign", "night.toml", "--dry-run"]
+    ascii_only = {**os.environ, "LC_ALL": "C", "PYTHONUTF8": "0"}
+    assert (
+        subprocess.run(command, cwd=tmp_path, env=ascii_only, capture_output=True, check=False).returncode
+        == 0
+    )
 
 
 def test_a_plan_may_be_typed_loosely_or_pasted_from_a_page(tmp_path):

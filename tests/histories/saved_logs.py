@@ -171,7 +171,8 @@ def damaged(log, random):
         last_cell = max(map(line.rfind, "=,\t"))
         lines[place] = line[: min(cut, last_cell) if last_cell > 0 else cut]
     elif kind == "split":
-        cut = 1 if log.header and line[:cut].count('"') else cut  # a quoted cell may have several lines
+        has_long_strings = log.header or log.form == "edn"  # they may have several lines
+        cut = 1 if has_long_strings and '"' in line[:cut] else cut
         lines[place : place + 1] = [line[:cut], line[cut:]]
     elif kind == "joined":
         lines[place : place + 2] = ["".join(lines[place : place + 2])]
@@ -239,9 +240,9 @@ def main(first, count):
         for way, fate in found:
             counts[way.partition(":")[0], fate] += 1
             if fate != "right" and not (fate == "asked" and way.startswith("damaged")):
-                print(seed, sample(seed).form, way, fate, file=sys.stderr)
+                sys.stderr.write(f"{seed} {sample(seed).form} {way} {fate}\n")
     for (way, fate), amount in sorted(counts.items()):
-        print(f"{way:10} {fate:14} {amount:,}")
+        sys.stdout.write(f"{way:10} {fate:14} {amount:,}\n")
 
 
 if __name__ == "__main__":

@@ -51,6 +51,8 @@ def test_the_nemesis_may_say_anything(write):
     ("line", "reason"),
     [
         ("3\t:ok", "expected a function"),
+        ("3\t:ok\t:read", "expected a value"),
+        ("3\t:ok\t:write\t4INFO  jepsen.util - 3\t:invoke\t:read\tnil", "a second operation"),
         ("3\t:ok\twrite\t4", "expected a function"),
         ("3\t:ok\t:write\t[4", "the value is not EDN"),
     ],

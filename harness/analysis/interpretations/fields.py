@@ -66,6 +66,14 @@ def try_other_readings(
     `stated` are the caller's options. `prepare` makes a history that was read in another way ready to be
     checked.
     """
+    result, remarks = _try_open_fields(result, case, stated, prepare)
+    result, on_notes = _try_notes(result, case, stated, prepare) if result.valid is False else (result, [])
+    return result, remarks + on_notes
+
+
+def _try_open_fields(
+    result: CheckResult, case: HistoryToDecide, stated: CheckOptions, prepare: Prepare
+) -> tuple[CheckResult, list[str]]:
     log = case.history.log
     remarks = name_unread(case.history)
     questions = open_questions(case.history, stated, _unchecked_functions(case) if log else ())
@@ -84,7 +92,7 @@ def try_other_readings(
     return result, remarks + new_remarks
 
 
-def try_notes(
+def _try_notes(
     invalid: CheckResult, case: HistoryToDecide, stated: CheckOptions, prepare: Prepare
 ) -> tuple[CheckResult, list[str]]:
     """Return `invalid`, made unknown if a note in the native format would explain it away, and remarks."""
