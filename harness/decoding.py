@@ -31,7 +31,9 @@ _LETTER = rb"(?!\xef\xbb\xbf)[\xc2-\xff]"
 class Decoder:
     """Converts a file to UTF-8 piece by piece."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, counts_lines: bool = True) -> None:
+        """Unless it `counts_lines`, which takes time, the numbers of lines tell only whether there is one."""
+        self._counts_lines = counts_lines
         self.encoding = ""
         """Python's name of the file's encoding, or "" while all was ASCII."""
         self.first_letter = 0
@@ -64,7 +66,7 @@ class Decoder:
             data = self._convert(self._decoder, data, is_last=is_last)
             if not self.first_letter and (letter := re.search(_LETTER, data)):
                 self.first_letter = self.line + _line_ends(data[: letter.start()])
-        self.line += _line_ends(data)
+        self.line += _line_ends(data) if self._counts_lines else 0
         return data
 
     def _convert(self, decoder: codecs.IncrementalDecoder, data: bytes, *, is_last: bool) -> bytes:

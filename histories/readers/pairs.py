@@ -45,13 +45,15 @@ def _bracketed(levels: int) -> str:
 
 
 VALUE = (
-    rf"{STRING}(?=[,;)\]}}])"
+    r"""[^\s"'\[{(]*+(?=\s(?![0-9]))"""  # most values, for which the rest would say the same
+    rf"|{STRING}(?=[,;)\]}}])"
     rf"|(?:{STRING}|'[^'\n]*+'(?![^\s,;)\]}}])|[0-9]++[-/.][0-9]++[-/.][0-9]++ (?=[0-9][0-9]?:[0-9]))?+"
     rf"(?:[^\s\[{{(]++|{_bracketed(MAX_BRACKETS)}|\S)*+"
 )
 PAIR = re.compile(rf"(?<![\w.-])-*+([^\W\d][\w.-]*+)=({VALUE})")
 SEPARATOR = re.compile(r"(?:[\s|,;()\[\]{}@]|[-=]>|\s-\s)*+")
 MAY_BE_JSON = re.compile(r'["\[{]|(?:-?[0-9][0-9.]*+(?:[eE][+-]?[0-9]+)?|true|false|null)$')
+INTEGER = re.compile(r"[1-9][0-9]{0,98}")
 SPECIAL = {
     "": None,
     "<nil>": None,
@@ -211,5 +213,7 @@ def _without_punctuation(prefix: str, values: list[str]) -> list[str]:
 def _cell(text: str | None) -> Any:
     if text is None:
         return None
-    # Most values are words, on which JSON fails slowly.
+    if INTEGER.fullmatch(text):
+        return int(text)
+    # Most other values are words, on which JSON fails slowly.
     return spelled(from_json(text) if MAY_BE_JSON.match(text) else SPECIAL.get(text, text), text)

@@ -71,6 +71,7 @@ class Source:
         left_out: LeftOut | None = None,
         loose_words: Unclear | None = None,
         is_only_shown: bool = False,
+        counts_lines: bool = True,
     ) -> None:
         """Open a file. If it `is_only_shown`, no verdict rests on it, so it may be in several encodings."""
         self.left_out = left_out or LeftOut()
@@ -93,7 +94,7 @@ class Source:
             reason = error.strerror if isinstance(error, OSError) else error
             raise HistoryError(self.name, None, f"cannot be read: {reason}") from error
         self._ahead = b""
-        self.as_saved = Decoder()
+        self.as_saved = Decoder(counts_lines=counts_lines)
         self._exhausted = False
         self._ends_lines_with_cr = False
 

@@ -2,7 +2,7 @@
 
 Empty rows and rulers hold nothing. Titles above the header, comments, repeated headers and rows of totals go
 to `left_out.py`. If such a line has a cell for each column, it is unclear, unless those cells show that it is
-no operation: they name no function, or have words for the times. Any other line is a row, or an error.
+no operation: most are empty, or they lack a function or a time. Any other line is a row, or an error.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from collections import Counter
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..dialects.vocabulary import CLIENT, END, EVENT, FUNCTION, START, TIME, function_in
+from ..dialects.vocabulary import CLIENT, END, EVENT, FUNCTION, START, TIME, function_in, is_status
 from ..errors import HistoryError
 from .aligned import Aligned
 from .cells import NULLS, NUMBER
@@ -174,8 +174,10 @@ class Rows:
         is_label = all(TOTAL.fullmatch(cell) for cell in functions if cell) and not any(clients)
         names_function = any(map(function_in, cells))
         lacks_function = bool(functions) and (not any(functions) or (bool(clients) and is_label))
-        lacks_time = bool(times) and not re.search("[0-9]", "".join(times))
-        return sum(map(bool, cells)) > 1 and (names_function or not lacks_function) and not lacks_time
+        needs_time = bool(times) or all(map(below, (START, END)))
+        lacks_time = needs_time and not re.search("[0-9]", "".join(times))
+        is_filled = names_function or 2 * sum(map(bool, cells)) > len(cells) or any(map(is_status, functions))
+        return is_filled and any(cells[1:]) and (names_function or not lacks_function) and not lacks_time
 
     def _leave_out(self, cells: list[str], line: int, doubt: str) -> None:
         """Note a line that is not read as a row. The `doubt` holds only if it has most of what a row has."""

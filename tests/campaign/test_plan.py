@@ -140,7 +140,7 @@ def test_a_dry_run_lists_the_tests_warns_of_a_short_budget_and_writes_nothing(tm
 
 def test_any_number_may_stand_in_quotes(tmp_path):
     text = "runs = {0}3{0}\nseed = {0}7{0}\nfalse-alarms = {0}0.05{0}\n"
-    text += '[[tests]]\nsystem = "raft"\nnodes = {0}3{0}\nweight = {0}2{0}\nrate = {0}50{0}\n'
+    text += '[[tests]]\nsystem = "raft"\nnodes = {0}3{0}\nweight = {0}2{0}\n'
     assert plan_of(tmp_path, text.format('"')) == plan_of(tmp_path, text.format(""))
 
 

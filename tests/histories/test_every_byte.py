@@ -95,6 +95,7 @@ def test_an_unclear_line_is_a_question_that_one_option_answers(write, text, line
     [
         (f"Run 7, seed=42\n{HEADER}{ROWS}# the client began, at the start\n{HEADER}", "1 and 5-6"),
         (f"{HEADER}# {HEADER}{ROWS}# so, as, we, said, it, ended\nTotal,2,,2,22,24\n", "2 and 5-6"),
+        (f"Details,Values,,,,\n{HEADER}{ROWS}Total,2,7,2,,\n", "1 and 5"),
         (f"the key is x\n{LOG}config: {{\n  nodes: 3\n}}\n# seed=1 nodes=3 clients=2\n", "1 and 5-8"),
         (f"{JEPSEN}INFO jepsen.core - {{:op {{:type :ok, :f :read,\n :value\n 1\n}}}}\n", "5-8"),
         (f"```edn\n{as_edn(('write', 1), ('read', 1))}; the end\n```\n", "1"),
