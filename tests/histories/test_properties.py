@@ -8,10 +8,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from hypothesis import HealthCheck, example, given, settings
+from hypothesis import HealthCheck, assume, example, given, settings
 from hypothesis import strategies as st
 
 from splitbrain.histories import FORMATS, HistoryError, Journal, build_history, read_history
+from splitbrain.histories.reading import CONDITION
 
 QUICK = settings(max_examples=120, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 TEXT = st.text(st.characters(exclude_categories=["Cs"]), max_size=12)
@@ -45,6 +46,14 @@ def well_formed_lines(draw):
             key = draw(st.sampled_from(keys))
             open_operations[process] = line if key is None else {**line, "key": key}
             lines.append(open_operations[process])
+    # Pairs among other values are refused, since they may be keys with their values.
+    are_pairs = [
+        type(each.get("value")) is list and len(each["value"]) == 2
+        for each in lines
+        if each["type"] == "invoke"
+    ]
+    assume(all(are_pairs) or 2 * sum(are_pairs) < len(are_pairs))
+    assume(not CONDITION.search(json.dumps(lines).encode()))  # such a file is read as a log
     return lines
 
 
