@@ -138,7 +138,8 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         from .interpretations.ties import keep_client_order
 
         results[0], history = keep_client_order(results[0], case)
-    if (history.unread or history.log or _has_outer_fields(history)) and not of_run:
+    has_open_fields = history.unread or history.log or _has_outer_fields(history)
+    if (has_open_fields or results[0].valid is False) and not of_run:
         from .interpretations.fields import try_other_readings
 
         results[0], reading_remarks = try_other_readings(results[0], case, stated, case_of)
