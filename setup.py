@@ -18,5 +18,5 @@ folders = {package: ROOT / folder for package, folder in names.items()}
 subpackages = [f"{package}.{name}" for package, folder in folders.items() for name in find_packages(folder)]
 compiled = []
 if os.environ.get("SPLITBRAIN_BUILD_KERNELS") != "0":  # `make demo` compiles them after its runs
-    compiled = [*extensions(folders), *whole_modules(folders["splitbrain"])]
+    compiled = [*extensions(folders), *whole_modules(folders)]
 setup(packages=[*folders, *subpackages], ext_modules=compiled, cmdclass={"build_ext": BuildKernels})

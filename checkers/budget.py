@@ -17,11 +17,12 @@ from __future__ import annotations
 import math
 import sys
 import time
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from itertools import chain
 from operator import le
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from splitbrain.limits import MEGABYTE, default_memory_limit
 from splitbrain.limits import resident_megabytes as resident_megabytes  # noqa: PLC0414  exported
 
 if TYPE_CHECKING:
@@ -33,11 +34,16 @@ GRACE_SECONDS = 0.3
 
 A limit on the number of calls would not be enough, since one step of a model may be slow.
 """
-FOLLOW_UP_SECONDS, FOLLOW_UP_FACTOR, FOLLOW_UP_SECONDS_PER_OPERATION = 8.0, 2.0, 1e-4
-"""The limit on all that follows a proved violation: its witness, other interpretations, remarks and story.
+BRIEF_SECONDS, READING_SECONDS_PER_OPERATION = 0.5, 3e-6
+"""The limit on all that follows a proved violation unasked: its witness, remarks, least bound and story.
 
-It is 8 s, plus twice the time of the proof, plus 0.1 ms per operation. This is processor time, so that a busy
-machine reaches the same verdict. The check's own limits end it too.
+Together they get the time of one more check, including the reading of the history, or half a second if that
+is more. This is processor time, so that a busy machine prints the same. The check's own limits end it too.
+"""
+THOROUGH_SECONDS, THOROUGH_FACTOR, THOROUGH_SECONDS_PER_OPERATION = 8.0, 2.0, 1e-4
+"""The same limit for a user who asks for an explanation: 8 s, twice the proof, and 0.1 ms per operation.
+
+It is also the limit on a second look, which may withdraw the verdict.
 """
 _CLOCK_EVERY = 256
 _MEMORY_CHECK_SECONDS = 0.01
@@ -108,7 +114,8 @@ class Budget:
     """A check's limits: on its time in seconds, on this process's memory in megabytes, and on its work.
 
     Work is counted in configurations, the states that a search visits, so that this limit doesn't depend on
-    the machine. A limit of None means no limit.
+    the machine. Without a limit on memory, `default_memory_limit` applies. Any other limit of None means no
+    limit. With `is_brief`, what follows a violation gets little time (`follow_up`).
     """
 
     def __init__(
@@ -117,7 +124,10 @@ class Budget:
         max_memory_mb: float | None = None,
         clock: Callable[[], float] = time.monotonic,
         configurations: int | None = None,
+        *,
+        is_brief: bool = False,
     ) -> None:
+        self.is_brief = is_brief
         self.timeout = timeout
         self.max_memory_mb = max_memory_mb
         self.progress = Progress()
@@ -129,7 +139,9 @@ class Budget:
         self.spent = 0
         """The number of search states visited so far."""
         self.followed_up = 0.0
-        """The processor time that has been used under `follow_up`, in seconds."""
+        """The processor time that has been used under `follow_up` and `second_look`, in seconds."""
+        self.lacked_memory = False
+        """Whether this budget has reached the limit on memory."""
         self._configurations = configurations
         self._most = sys.maxsize if configurations is None else configurations
         self._memory_due = -math.inf
@@ -154,18 +166,22 @@ class Budget:
         Raises:
             BudgetExceeded: a limit is reached.
         """
-        limit = self.max_memory_mb
-        if self._deadline is None and limit is None:
-            return
-        now = self._clock()
-        if self._deadline is not None and now >= self._deadline:
+        if self._deadline is not None and self._clock() >= self._deadline:
             raise BudgetExceeded(f"the time limit of {self.timeout:g} s")
-        if limit is not None and now >= self._memory_due:
+        if (now := time.monotonic()) >= self._memory_due:
+            self.reserve(0)  # if it raises, so does the next call
             self._memory_due = now + _MEMORY_CHECK_SECONDS
-            if resident_megabytes() > limit:
-                self._memory_due = now  # so that the next call raises too
-                self.progress.lacked_memory = True
-                raise BudgetExceeded(f"the memory limit of {limit:g} MB")
+
+    def reserve(self, size: int) -> None:
+        """Check that `size` more bytes fit, before a step that takes them at once.
+
+        Raises:
+            BudgetExceeded: they don't.
+        """
+        limit = default_memory_limit() if self.max_memory_mb is None else self.max_memory_mb
+        if resident_megabytes() + size / MEGABYTE > limit:
+            self.lacked_memory = self.progress.lacked_memory = True
+            raise BudgetExceeded(f"the memory limit of {limit:g} MB")
 
     def charge(self, configurations: int) -> None:
         """Count `configurations` units of work at once, and check the clock and the memory.
@@ -225,9 +241,27 @@ class Budget:
             share._deadline = self._deadline
         return share
 
+    def follow_up(self, seconds: float, operations: int, share: float = 1) -> AbstractContextManager[Budget]:
+        """Give a step after a violation a `share` of the time that is left for all such steps.
+
+        The proof took `seconds`, for so many `operations`. Every step that only adds words to a verdict
+        takes its time from here.
+        """
+        brief = max(BRIEF_SECONDS, seconds + READING_SECONDS_PER_OPERATION * operations)
+        allowed = brief if self.is_brief else _thorough_seconds(seconds, operations)
+        return self._for(share * (allowed - self.followed_up))
+
+    def second_look(self, seconds: float, operations: int) -> AbstractContextManager[Budget]:
+        """Give time to a step that may withdraw a verdict, with the arguments of `follow_up`.
+
+        Its time counts against that of `follow_up`. It may take longer, since a haste would make the verdict
+        depend on the speed of the machine.
+        """
+        return self._for(_thorough_seconds(seconds, operations))
+
     @contextmanager
-    def follow_up(self, seconds: float) -> Iterator[Budget]:
-        """Give a step after a verdict `seconds` of processor time, unless this budget ends sooner."""
+    def _for(self, seconds: float) -> Iterator[Budget]:
+        """Give a step `seconds` of processor time, unless this budget ends sooner."""
 
         def clock() -> float:
             return math.inf if self.ended else time.process_time()
@@ -249,9 +283,8 @@ class Budget:
         return self.ended
 
 
-def follow_up_seconds(check_seconds: float, operations: int) -> float:
-    """Return the processor time for all that follows a check which took `check_seconds`."""
-    return FOLLOW_UP_SECONDS + FOLLOW_UP_FACTOR * check_seconds + FOLLOW_UP_SECONDS_PER_OPERATION * operations
+def _thorough_seconds(seconds: float, operations: int) -> float:
+    return THOROUGH_SECONDS + THOROUGH_FACTOR * seconds + THOROUGH_SECONDS_PER_OPERATION * operations
 
 
 def with_grace(budget: Budget) -> Budget:

@@ -1,4 +1,4 @@
-"""The documented size limits of splitbrain, and the measurement of resident memory.
+"""The documented size limits of splitbrain, and the measurement of memory.
 
 Each limit is far above real use. It turns a typo or a broken file into an error message instead of a hang
 or memory exhaustion. The module is in the lowest package so that all others can import it.
@@ -6,12 +6,28 @@ or memory exhaustion. The module is in the lowest package so that all others can
 
 from __future__ import annotations
 
+import math
 import os
 import sys
-from typing import NamedTuple
+import time
+from contextlib import suppress
+from functools import lru_cache
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 MEGABYTE = 1 << 20
 _STATM = "/proc/self/statm"
+MEMORY_SHARE = 0.75
+"""The share of the memory within its reach that a check takes by default. The rest is for its last step, for
+writing the verdict, and for other processes."""
+_READINGS_PER_SECOND = 20
+_CGROUP_FILES = {
+    "": ("", "memory.max", "memory.current", "inactive_file"),
+    "memory": ("/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"),
+}
+"""For cgroups of version 2 and 1: the mount, the limit, the use, and the part of the use that is spare cache."""
 
 
 class Limit(NamedTuple):
@@ -102,3 +118,58 @@ def _peak_megabytes() -> float:
         return 0.0  # so no limit on memory applies
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     return peak / MEGABYTE if sys.platform == "darwin" else peak / 1024
+
+
+def default_memory_limit() -> float:
+    """Return the megabytes that this process may hold if the user has set no limit.
+
+    The limit falls when other processes grow, so several checks at once don't each count on the same memory.
+    """
+    return _memory_limit_at(int(time.monotonic() * _READINGS_PER_SECOND))
+
+
+@lru_cache(maxsize=1)
+def _memory_limit_at(_moment: int) -> float:
+    limit = MEMORY_SHARE * (resident_megabytes() + available_megabytes())
+    return limit if limit == math.inf else round(limit)
+
+
+def available_megabytes(root: str = "") -> float:
+    """Return how much more memory this process can get, or infinity if that is not known.
+
+    That is the least of what the machine has available, what each cgroup above the process has left, and what
+    `ulimit -v` leaves. `root` is the folder that has `proc` and `sys`.
+    """
+    amounts = [math.inf, *_left_in_cgroups(root)]
+    with suppress(OSError, ValueError, KeyError):
+        amounts.append(int(_fields(f"{root}/proc/meminfo")["MemAvailable:"]) * 1024)
+    with suppress(OSError, ValueError, IndexError):  # the ValueError is that of "unlimited"
+        most = _text(f"{root}/proc/self/limits").partition("Max address space")[2].split()[0]
+        amounts.append(int(most) - int(_text(root + _STATM).split()[0]) * os.sysconf("SC_PAGE_SIZE"))
+    return max(0, min(amounts)) / MEGABYTE
+
+
+def _left_in_cgroups(root: str) -> Iterator[int]:
+    """Yield the bytes that are left in each cgroup with a limit, from this process's own to the top."""
+    try:
+        memberships = [line.split(":", 2) for line in _text(f"{root}/proc/self/cgroup").splitlines()]
+    except OSError:
+        return
+    for _, controller, path in (each for each in memberships if each[1] in _CGROUP_FILES):
+        mount, limit, use, cache = _CGROUP_FILES[controller]
+        names = path.rstrip("/").split("/")
+        for depth in range(len(names), 0, -1):
+            folder = f"{root}/sys/fs/cgroup{mount}{'/'.join(names[:depth])}"
+            with suppress(OSError, ValueError, KeyError):  # the ValueError is that of "max"
+                left = int(_text(f"{folder}/{limit}")) - int(_text(f"{folder}/{use}"))
+                yield left + int(_fields(f"{folder}/memory.stat")[cache])
+
+
+def _text(path: str) -> str:
+    with open(path, encoding="utf-8", errors="surrogateescape") as file:  # noqa: PTH123 - slow to import
+        return file.read()
+
+
+def _fields(path: str) -> dict[str, str]:
+    """Return the second word of each line of a file, by the first."""
+    return dict(line.split()[:2] for line in _text(path).splitlines())

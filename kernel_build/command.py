@@ -93,12 +93,13 @@ class WholeModule(Extension):
         return ["--directive", DIRECTIVES, str(self._file)]
 
 
-def whole_modules(harness: Path) -> list[Extension]:
+def whole_modules(folders: Mapping[str, Path]) -> list[Extension]:
     """Return an extension for each module that is compiled as a whole."""
-    listed = run_path(str(harness / "kernels/runtime.py"))
+    listed = run_path(str(folders["splitbrain"] / "kernels/runtime.py"))
     found = []
     for package, modules in listed["by_package"]().items():
-        home = harness.joinpath(*package.split(".")[1:])
+        top = max((each for each in folders if f"{package}.".startswith(f"{each}.")), key=len)
+        home = folders[top].joinpath(*package.removeprefix(top).split("."))
         sources = {module: (home / f"{module}.py").read_text(encoding="utf-8") for module in modules}
         folder = listed["compiled_folder"](package, str(home))
         declared = declarations(sources)

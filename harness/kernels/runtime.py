@@ -48,12 +48,19 @@ WHOLE_MODULES = (
     "backends/sim/latency.py",
     "backends/sim/network.py",
     "backends/sim/processes.py",
+    "checkers/linearizability/search/lazy/finder.py",
+    "checkers/linearizability/search/lazy/graph.py",
+    "checkers/linearizability/search/lazy/hints.py",
+    "checkers/linearizability/search/lazy/sweep.py",
     "runner/client_threads.py",
     "runner/interpreter.py",
     "runner/loop.py",
     "support/random_streams.py",
 )
-"""The path of a simulated message. Their packages call `prefer_compiled`. The Makefile reads this too."""
+"""The path of a simulated message, and the searches that call a user's model.
+
+Their packages call `prefer_compiled`. The Makefile reads this too.
+"""
 
 
 def part(function: _Function) -> _Function:

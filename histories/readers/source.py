@@ -12,7 +12,7 @@ import re
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from splitbrain.decoding import CODE_PAGE, Decoder
-from splitbrain.limits import LINE, MEGABYTE, resident_megabytes
+from splitbrain.limits import LINE, MEGABYTE, default_memory_limit, resident_megabytes
 
 from ..errors import Caveat, HistoryError, MemoryLimitError
 from .packed import Opened, UnpackError
@@ -51,8 +51,9 @@ class Block(NamedTuple):
 
 def check_memory(name: str, max_memory_mb: float | None, wanted: int = 0) -> None:
     """Raise `MemoryLimitError` if `wanted` more bytes would put this process over the limit."""
-    if max_memory_mb is not None and resident_megabytes() + wanted / MEGABYTE > max_memory_mb:
-        reached = f"the memory limit of {max_memory_mb:g} MB was reached while the history was read"
+    limit = default_memory_limit() if max_memory_mb is None else max_memory_mb
+    if resident_megabytes() + wanted / MEGABYTE > limit:
+        reached = f"the memory limit of {limit:g} MB was reached while the history was read"
         raise MemoryLimitError(name, None, f"{reached}; more --max-memory may help")
 
 

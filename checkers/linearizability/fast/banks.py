@@ -28,7 +28,7 @@ from ...models.base import ILLEGAL
 from ...values import ANYTHING
 from ..calls import FOREVER, Calls, Kinds
 from ..outcome import Linearization, Outcome, Refutation, Undecided
-from ..search.optimistic import is_worth_trying
+from ..search.patience import is_worth_trying
 from . import shortfalls
 from .likely_transfers import LikelyTransfers
 from .read_by_read import ReadByRead, patience_for

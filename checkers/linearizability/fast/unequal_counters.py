@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from ...values import ANYTHING
 from ..calls import FOREVER
 from ..outcome import Linearization
-from ..search.optimistic import is_worth_trying
+from ..search.patience import is_worth_trying
 from .read_by_read import ReadByRead, patience_for
 
 if TYPE_CHECKING:

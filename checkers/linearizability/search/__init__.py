@@ -1,9 +1,5 @@
 """General linearizability searches, which work for any model.
 
-Calls that don't commute have a state for each permutation, and a user's model doesn't say which of them a
-later read can show. The optimistic search therefore puts off a set of calls that it has already reached in
-many states, and tries other sets first.
-
 A window begins at a call that fixes the state, such as a read of all balances, and every earlier timeout may
 take effect in it. So a window fails where the timeouts can explain anything. In a bank they can: some subset
 of fifty transfers has nearly any sum. There the argument spans the whole history, and counts the money that

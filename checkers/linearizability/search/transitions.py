@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...models.base import ILLEGAL, Merging, Model, ModelError
+from ...models.base import ILLEGAL, Call, Merging, Model, ModelError
 from ...models.register import CasRegister, Register
 from ...values import freeze
 from ..calls import FOREVER, NONE, Calls, Kinds
@@ -24,6 +24,14 @@ if TYPE_CHECKING:
 
 IMPOSSIBLE = -1
 """The transition doesn't exist."""
+
+
+def changed_by_observer(model: Model, call: Call, before: Any, after: Any) -> ModelError:
+    """Return the error for a model one of whose `observers` has changed a state."""
+    return ModelError(
+        f"The model {model.name} declares {call.f} as an observer, but {call.f} changed the "
+        f"state {before!r} to {after!r}; remove it from `observers`."
+    )
 
 
 class Transitions:
@@ -38,7 +46,7 @@ class Transitions:
         """The states by their number; the initial one is number 0."""
         self._model = model
         self._kinds = kinds
-        self._lens = lens
+        self.lens = lens
         self._ids: dict[Hashable, int] = {freeze(initial): 0}
         self.memo: defaultdict[int, dict[int, int]] = defaultdict(dict)
         """For each kind that this key has, state number -> next state number, as far as computed."""
@@ -63,10 +71,7 @@ class Transitions:
         after = self._accessed(kind, state) if self._by_access else self._asked(kind, state)
         if after not in (state, IMPOSSIBLE) and self._kinds.observer[kind]:
             call = self._kinds.calls[kind]
-            raise ModelError(
-                f"The model {self._model.name} declares {call.f} as an observer, but {call.f} changed the "
-                f"state {self.states[state]!r} to {self.states[after]!r}; remove it from `observers`."
-            )
+            raise changed_by_observer(self._model, call, self.states[state], self.states[after])
         return after
 
     def _accessed(self, kind: int, state: int) -> int:
@@ -93,7 +98,7 @@ class Transitions:
             return IMPOSSIBLE
         if result is before:  # as after most reads; freezing a state costs more than the step
             return state
-        return self.number(result if self._lens is None else self._lens.state(result))
+        return self.number(result if self.lens is None else self.lens.state(result))
 
     def number(self, state: Any) -> int:
         """Intern a state and return its number. Not for use when states are numbered by access."""
