@@ -166,9 +166,10 @@ class Budget:
         Raises:
             BudgetExceeded: a limit is reached.
         """
-        if self._deadline is not None and self._clock() >= self._deadline:
+        now = self._clock()
+        if self._deadline is not None and now >= self._deadline:
             raise BudgetExceeded(f"the time limit of {self.timeout:g} s")
-        if (now := time.monotonic()) >= self._memory_due:
+        if now >= self._memory_due:
             self.reserve(0)  # if it raises, so does the next call
             self._memory_due = now + _MEMORY_CHECK_SECONDS
 
@@ -267,7 +268,7 @@ class Budget:
             return math.inf if self.ended else time.process_time()
 
         began = time.process_time()
-        share = Budget(max(0.0, seconds), self.max_memory_mb, clock)
+        share = Budget(max(0.0, seconds), self.max_memory_mb, clock, is_brief=self.is_brief)
         try:
             yield share
         finally:

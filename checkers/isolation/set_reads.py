@@ -46,7 +46,7 @@ def check_set(history: History, model: Model, level: str, budget: Budget) -> Che
         if each.f == "add":
             added[history.key[each.index]][_register(each.value)] = 0
     if (
-        sum(len(added[history.key[each.index]]) for each in history if each.f == "read")
+        sum(len(added[history.key[each.index]]) for each in history if each.f != "add")
         > MAX_READS_TIMES_ELEMENTS
     ):
         reason = f"There are too many reads of too many elements to decide {level}: read less often."
@@ -54,7 +54,7 @@ def check_set(history: History, model: Model, level: str, budget: Budget) -> Che
         return replace(linear, valid="unknown", reason=reason, violations=(), certificate=None)
     actions: list[list[Any]] = []
     for each in history:
-        if each.f == "read" and each.status == "ok":
+        if each.f != "add" and each.status == "ok":
             counts = added[history.key[each.index]] | Counter(map(_register, each.result or ()))
             actions.append([["r", name, count] for name, count in counts.items()])
         else:

@@ -51,8 +51,8 @@ GUESSED: tuple[Entry[Model], ...] = (
     Entry("priority-queue", "queues:PriorityQueue", ("insert", "poll", "peek")),
     Entry("register", "register:Register", ("read", "write")),
     Entry("multi-register", "register:MultiRegister", ("txn",)),
-    Entry("grow-set", "sets:GrowSet", ("add", "read")),
-    Entry("set-full", "sets:SetFull", ("add", "read")),
+    Entry("grow-set", "sets:GrowSet", ("add", "read", "final-read")),
+    Entry("set-full", "sets:SetFull", ("add", "read", "final-read")),
     Entry("versioned-kv", "versioned_kv:VersionedKv", ("get", "put-if-version")),
 )
 """The sequential models that can be guessed from their functions, the preferred ones first."""

@@ -162,7 +162,8 @@ def _workload(
         return stated
     named = set(history.functions)  # even failed broadcasts identify the workload
     workloads = list(with_functions(catalog.WEAKER, named if has_other else functions))
-    is_marked = bool(history.final) and named <= {"add", "read"} and not sequential
+    has_final_reads = bool(history.final) or "final-read" in named
+    is_marked = has_final_reads and named <= {"add", "read", "final-read"} and not sequential
     is_other = any(with_functions(catalog.GUESSED, named))
     if not workloads or (is_other and not is_marked and not is_kafka(history)):
         return None

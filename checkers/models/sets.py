@@ -80,13 +80,16 @@ class Set(Model):
 
 
 class GrowSet(Model):
-    """`add v` says nothing of what was there; `read` returns the whole set as a list in any order."""
+    """`add v` says nothing of what was there; `read` returns the whole set as a list in any order.
+
+    A `final-read` is a read like any other.
+    """
 
     name: ClassVar[str] = "grow-set"
     summary: ClassVar[str] = "a set that grows: add v, read -> list"
-    functions: ClassVar[tuple[str, ...]] = ("add", "read")
+    functions: ClassVar[tuple[str, ...]] = ("add", "read", "final-read")
     initial: Any = ()
-    observers: frozenset[str] = frozenset({"read"})
+    observers: frozenset[str] = frozenset({"read", "final-read"})
     fast: ClassVar[str] = "splitbrain.checkers.linearizability.fast.grow_only_sets:decide"
     explained_by: ClassVar[str] = "splitbrain.checkers.linearizability.explain.grow_only_sets:GrowOnlySets"
 
@@ -100,7 +103,7 @@ class GrowSet(Model):
             super().complaint(call)
             or unapplied_complaint(call)
             or changed_complaint(call, ("add",))
-            or (list_complaint(call) if call.f == "read" else None)
+            or (list_complaint(call) if call.f != "add" else None)
         )
 
     def starting(self, initial: Any) -> tuple[Model, Any]:

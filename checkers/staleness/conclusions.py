@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -36,6 +35,9 @@ Below that it is usual: every history of a lagging store ends with a few writes 
 SUSPICIOUS_SHARE = 0.25
 """It may also be a loss if it lasts for this share of the history, however long the other lags are."""
 PLOTTED_POINTS = 300
+NOT_MEASURED = "To learn whether the reads were only stale, and by how much, check again with --verbose."
+BISECTION_SECONDS_PER_OPERATION = 2e-5
+"""The least that a search for the bound takes: ten checks. It isn't begun if there is less time than that."""
 
 
 def with_lags(
@@ -98,12 +100,16 @@ def with_least_bound(
     """
     bound = round(seconds * SECOND) if seconds else None
     model = to_decide(model)
-    with suppress(ModelMismatch, BudgetExceeded):
+    try:
         reads = Reads(history_for(model, history), model)
         positions = {reads.history.invoke[index] for index in reads.indices}
         witnesses = (violation.evidence.get("operations", ()) for violation in result.violations)
         if all(any(each["position"] in positions for each in witness) for witness in witnesses):
             return _as_staleness(result, reads, Measurer(reads, model, options, budget), bound)
+    except BudgetExceeded:
+        return result, [NOT_MEASURED] if budget.is_brief else []
+    except ModelMismatch:
+        pass
     return result, []
 
 
@@ -112,8 +118,10 @@ def _as_staleness(
 ) -> tuple[CheckResult, list[str]]:
     lags = measurer.certain_lags()
     kept = None
-    if lags is None and (kept := measurer.least_bound(bound or 0)):
-        lags = measurer.lags_under(kept)
+    if lags is None:
+        measurer.require_seconds(BISECTION_SECONDS_PER_OPERATION * len(reads.history))
+        if kept := measurer.least_bound(bound or 0):
+            lags = measurer.lags_under(kept)
     if lags is None:
         return result, []
     worst = worst_by_fate(reads, lags)

@@ -24,6 +24,8 @@ GROWTH = 8
 """The factor by which the step above a refuted bound grows. A small bound is much quicker to decide."""
 QUICK_STEPS = 10
 """The states per operation that a search may visit to show that no bound at all is kept."""
+QUICK_MAX_READS = 2_000
+"""That is not tried with more reads. They would all be open at once, which takes quadratic time and memory."""
 
 
 class Kept(NamedTuple):
@@ -73,6 +75,11 @@ class Measurer:
             for calls in columns.keys
         ]
 
+    def require_seconds(self, seconds: float) -> None:
+        """Raise `BudgetExceeded` unless the budget has that much time."""
+        if self._budget.timeout is not None and self._budget.timeout < seconds:
+            raise BudgetExceeded(f"the time limit of {self._budget.timeout:g} s")
+
     def lags_under(self, kept: Kept) -> list[list[Lag]]:
         """Return the lags of each key's reads in its linearization."""
         index_at = {position: index for index, position in enumerate(kept.moves.invoke)}
@@ -92,7 +99,7 @@ class Measurer:
             return kept
         if at_most is None:
             at_most = self._reads.clock[-1] - self._reads.history.time[0] + MILLISECOND
-            if self._is_refuted_quickly(at_most):
+            if len(self._is_read) <= QUICK_MAX_READS and self._is_refuted_quickly(at_most):
                 return None
         step = MILLISECOND
         while not (kept := self._under(min(refuted + step, at_most))):

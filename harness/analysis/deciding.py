@@ -52,8 +52,15 @@ def choose_model(history: History, options: CheckOptions, budget: Budget) -> tup
         BudgetExceeded: the time or the memory is spent.
         UsageError: there is no such model, or none fits.
     """
+    if options.own_model is None and not options.model:
+        options = replace(options, model=_guess(history, options, budget))
+    return stated_model(options)
+
+
+def stated_model(options: CheckOptions) -> tuple[str, Model]:
+    """Return the model that the options name, with its name. Raises `UsageError` if there is none such."""
     user_model = options.own_model
-    name = (options.model or _guess(history, options, budget)) if user_model is None else ""
+    name = options.model or ""
     if user_model is None and (ours := built_in(name)):
         return name, ours()
     from ..plugins import registry

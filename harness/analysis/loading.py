@@ -170,15 +170,17 @@ def names_in(options: CheckOptions) -> Names:
 
 
 def _data_types(options: CheckOptions) -> list[tuple[str, ...]]:
-    """Return the function names of each built-in model that the options allow for the history."""
+    """Return the function names of each model that the options allow for the history."""
     from splitbrain.checkers import models
-    from splitbrain.checkers.models.catalog import SEQUENTIAL
+    from splitbrain.checkers.models.catalog import ALL, SEQUENTIAL
+    from splitbrain.checkers.models.variants import own_functions
 
-    user_model = options.own_model
-    if user_model is not None:
-        is_built_in = models.is_built_in(user_model if isinstance(user_model, type) else type(user_model))
-        return [user_model.functions] if is_built_in else []
-    return [entry.functions for entry in SEQUENTIAL if options.model in (None, entry.name)]
+    if options.own_model is None and options.model in (None, *(entry.name for entry in ALL)):
+        return [entry.functions for entry in SEQUENTIAL if options.model in (None, entry.name)]
+    from .deciding import stated_model
+
+    _, model = stated_model(options)
+    return [model.functions] if models.is_built_in(type(model)) else own_functions(model)
 
 
 def _refuse_missing_keys(history: History) -> None:

@@ -62,6 +62,8 @@ class CommonKeywords(TypedDict, total=False):
     max_staleness: float | str | None
     max_memory: int | None
     sensitivity: bool | None
+    properties: Collection[str] | None
+    verbose: bool | None
 
 
 class UntimedKeywords(CommonKeywords, total=False):
@@ -78,6 +80,7 @@ class CheckKeywords(UntimedKeywords, total=False):
 
 
 KEYWORDS = tuple(CheckKeywords.__annotations__)
+LISTS = {"ignore": "field names", "properties": "names"}
 
 READING = ("file_format", "fields", "words", "order", "numbers", "null", "missing", "ignore", "reading")
 """The options that a certificate records under `reading`.
@@ -129,6 +132,10 @@ class CheckOptions:
     reading: str | None = None
     """The text of the file that `--reading` names, so that a certificate needs no other file."""
     max_staleness: float | None = None
+    properties: tuple[str, ...] = ()
+    """Further properties to check on a run."""
+    verbose: bool = False
+    """Whether the user has asked for an explanation, so that witnesses and remarks may take longer."""
 
     def __post_init__(self) -> None:
         if self.sensitivity and self.max_staleness:
@@ -169,6 +176,7 @@ class CheckOptions:
             fields=tuple(given.pop("map", {}).items()),
             words=tuple((str(theirs), ours) for theirs, ours in given.pop("rename", {}).items()),
             initial_values=tuple(values),
+            properties=tuple(given.pop("properties", ())),
             ignore=tuple(given.pop("ignore", ())),
             **given,
         )
@@ -202,8 +210,8 @@ def _validate(name: str, value: Any) -> None:
         raise UsageError(f"`{name}` must be one of {', '.join(CHOICES[name])}, not {value!r}.")
     if name in ("map", "rename", "initials") and not isinstance(value, dict):
         raise UsageError(f"`{name}` must be a dictionary, not {value!r}.")
-    if name == "ignore" and not isinstance(value, list | tuple | set):
-        raise UsageError(f"`ignore` must be a list of field names, not {value!r}.")
+    if name in LISTS and not isinstance(value, list | tuple | set):
+        raise UsageError(f"`{name}` must be a list of {LISTS[name]}, not {value!r}.")
     if name == "reading" and not isinstance(value, str | os.PathLike):
         raise UsageError(f"`reading` must be the path of a TOML file, not {value!r}.")
     if name == "map" and not value.keys() <= set(MAPPABLE):

@@ -9,6 +9,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
+from splitbrain.checkers.linearizability.check import NOT_EARLIEST, UNSHRUNK
 from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.models.base import WorkloadModel
 from splitbrain.checkers.models.variants import history_for, is_users, to_decide
@@ -53,11 +54,18 @@ if TYPE_CHECKING:
 
 Watch: TypeAlias = "Callable[[str, Budget], AbstractContextManager[Any]]"
 
+OF_RUNS = ("timeout", "max_memory", "sensitivity", "verbose", "own_model")
+"""The options that a stored run takes, besides its other claims."""
 MORE_TIME = (
     "A longer --time-limit may help. A history is much quicker to decide if no value is written twice, if "
     "each key has few clients, and if few operations time out."
 )
 MORE_MEMORY = "More --max-memory may help."
+DEFAULT_MEMORY = (
+    "That is three quarters of the memory that was left for this check. Use a machine with more, or set "
+    "another limit with --max-memory."
+)
+SHRINK_FURTHER = "With --verbose, or with `splitbrain explain`, the witness gets more time."
 NO_SUCCESS = "Check that completed operations have the type ok, and not fail or info."
 NO_OPERATIONS = "The history has no operations at all."
 UNVERIFIABLE = "`splitbrain verify` can't confirm this violation, since it has only the built-in models."
@@ -76,13 +84,23 @@ def check_source(
     try:
         if path is not None and is_run(path):
             return _check_run(path, options)
-        typed, options = options, with_remembered(source, options)
-        as_read = read_source(source, options)
-        refuse_unused_options(as_read, typed)  # what a folder remembers need not fit each of its files
-        history = interpreted(as_read, options)
+        return _check_file(source, options, watch)
     except MemoryLimitError as error:
-        return failed(f"{error}. The history was not decided.", UNKNOWN, str(path))
-    budget = Budget(options.timeout, options.max_memory)
+        why = str(error)
+    except MemoryError:
+        why = "The machine ran out of memory"
+    return failed(f"{why}. The history was not decided.", UNKNOWN, str(path))
+
+
+def _check_file(source: HistorySource, typed: CheckOptions, watch: Watch | None) -> Verdict:
+    path = path_of(source)
+    if typed.properties:
+        raise UsageError("--property takes the folder of a run. For a history, use --model or --consistency.")
+    options = with_remembered(source, typed)
+    as_read = read_source(source, options)
+    refuse_unused_options(as_read, typed)  # what a folder remembers need not fit each of its files
+    history = interpreted(as_read, options)
+    budget = Budget(options.timeout, options.max_memory, is_brief=not options.verbose)
     with nullcontext() if watch is None else watch(history.source, budget):
         # A run records how its history is read, so no other interpretation is tried.
         verdict = _check_history(history, options, budget, of_run=path is not None and is_run(path.parent))
@@ -159,6 +177,8 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
             "the model got arguments and results as the file has them; if it expects them as built-in "
             "models get them, set `takes_conventions = True` in it"
         )
+    if budget.is_brief and not budget.ended and (UNSHRUNK in result.reason or NOT_EARLIEST in result.reason):
+        remarks.append(SHRINK_FURTHER)
     if result.valid is False and result.certificate is not None and is_users(model):
         remarks.insert(0, UNVERIFIABLE)
     sensitivity = None
@@ -276,7 +296,7 @@ def _advice(unknown: CheckResult, case: HistoryToDecide) -> str:
     if budget.is_late and unknown.cause == Cause.NOT_DECIDED:
         return MORE_TIME
     if budget.progress.lacked_memory:
-        return MORE_MEMORY
+        return MORE_MEMORY if budget.max_memory_mb is not None else DEFAULT_MEMORY
     if unknown.cause == Cause.NOT_DECIDED:
         return ""
     if not history:
@@ -299,9 +319,16 @@ def _sensitivity(
 
 def _check_run(path: Path, options: CheckOptions) -> Verdict:
     from ..judging.judge import judge
+    from ..judging.other_claims import OtherClaims
+    from ..plugins import registry
     from ..store.directory import RunDirectory
 
-    if replace(options, timeout=None, max_memory=None, sensitivity=False) != CheckOptions():
+    own = options.own_model
+    model = options.model if own is None else f"{getattr(own, '__module__', '')}:{getattr(own, '__name__', '')}"
+    claims = OtherClaims(model, options.consistency, options.max_staleness, options.properties)
+    has_claims = claims != OtherClaims()
+    of_files = options.stated(vars(options).keys() - {*OF_RUNS, *OtherClaims._fields})
+    if of_files or (has_claims and is_sql_witness(path)) or not isinstance(own, type | None):
         raise UsageError(
             f"{path} is a run, which records how it is checked. "
             f"To use other options, check {path / 'history.jsonl'}."
@@ -310,4 +337,11 @@ def _check_run(path: Path, options: CheckOptions) -> Verdict:
         from .. import parts
 
         return parts.check_witness(RunDirectory(path))
-    return judge(RunDirectory(path), timeout=options.timeout, max_memory_mb=options.max_memory)
+    with registry.lending({("models", model): own} if own and model else {}):
+        return judge(
+            RunDirectory(path),
+            timeout=options.timeout,
+            max_memory_mb=options.max_memory,
+            claims=claims if has_claims else None,
+            is_verbose=options.verbose,
+        )

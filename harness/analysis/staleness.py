@@ -16,11 +16,14 @@ if TYPE_CHECKING:
 
     from .deciding import HistoryToDecide
 
+SHARE = 0.8
+"""Its share of the time that is left after a violation. The story still has to follow."""
+
 
 def with_staleness(result: CheckResult, case: HistoryToDecide) -> tuple[CheckResult, list[str]]:
     """Return a violation of linearizability, or a pass under a bound, with its lags and any remark."""
     history, model, options, budget, _ = case
-    with answering_for(model), share_of(budget, result) as share:
+    with answering_for(model), share_of(budget, result, SHARE) as share:
         if result.valid is True and options.max_staleness:
             assumed = search_options(case)
             return with_lags(result, history, model, options.max_staleness, budget=share, **assumed), []

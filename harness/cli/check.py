@@ -84,7 +84,7 @@ def check(
     docs/histories.md has examples. To read standard input, give a dash as FILE.
     """
     written = Files(certificate, witness, dot, junit)
-    asked = CheckOptions(**options)
+    asked = CheckOptions(**options, verbose=is_verbose() or any((certificate, witness, dot)))
     show = _as_json if json_output else _as_text
     if remember:
         stored.remember(files[0], asked)

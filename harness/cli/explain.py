@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -100,7 +101,7 @@ def explain(
             say_which_code(run, console(), as_it_was=True)
             emit(show(verdict))
             return verdict.exit_code
-    return answer(file, asked, Files(certificate, witness, dot), show, json_output=json_output)
+    return answer(file, replace(asked, verbose=True), Files(certificate, witness, dot), show, json_output=json_output)
 
 
 def _list_key(path: Path, key: str, around: float | None, options: CheckOptions, *, json_output: bool) -> int:

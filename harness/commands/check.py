@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias, Unpack
 
@@ -49,7 +50,8 @@ def check(
             `keyed`, `order`, `numbers`, `null`, `nil_reads`, `failed_cas`, `method` and `sensitivity`.
             `reading` takes a path, `map` and `rename` dictionaries, and `ignore` a list. `initial` is the
             initial value of every key, or "any" for whatever was read first; `initials` is a dictionary of
-            single keys.
+            single keys. `properties` lists further properties of a run, and `verbose` gives the witness and
+            the remarks more time.
 
     Raises:
         HistoryError: the source is not a history.
@@ -82,6 +84,7 @@ def _check_and_write(source: HistorySource, options: CheckOptions, targets: dict
     files = Files(**{name: Path(target) for name, target in targets.items() if target is not None})
     path = path_of(source) or Path("<memory>")
     files.refuse_mistakes([path])
-    verdict = files.named_in(check_source(source, options))
+    shows_witness = any((files.certificate, files.witness, files.dot))
+    verdict = files.named_in(check_source(source, replace(options, verbose=options.verbose or shows_witness)))
     write_files(files, verdict, path)
     return verdict

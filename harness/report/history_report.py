@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..analysis.pipeline import check_source
@@ -29,7 +30,7 @@ def write_history_report(path: Path, options: CheckOptions) -> tuple[Path, dict[
         HistoryError: there is no history.
         UsageError: it fits no model, or the page can't be written.
     """
-    verdict = check_source(path, options)
+    verdict = check_source(path, replace(options, verbose=True))
     if verdict.history is None:
         raise UsageError(verdict.reason)
     target = path / REPORT if path.is_dir() else path.with_name(f"{path.name}.{REPORT}")

@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING, Any
 from msgspec import UNSET
 
 from splitbrain.checkers.decide import check_history
+from splitbrain.checkers.isolation.level_names import BETWEEN
 from splitbrain.checkers.isolation.levels import LEVELS, SEQUENTIAL
 from splitbrain.checkers.models import ModelMismatch
+from splitbrain.checkers.models.sets import GrowSet
 from splitbrain.checkers.models.variants import is_users
 from splitbrain.checkers.models.workloads import GSet, PromptSet
 from splitbrain.histories import build_history
@@ -71,6 +73,8 @@ class Resolved:
     """Seconds by which a read may lag, where linearizability is checked."""
     may_convert_values: bool = False
     """Whether the run is an old one of a user's workload, whose model may expect converted values."""
+    other_model: str = ""
+    """The reference to `model`, if that is not the workload's own."""
 
     def cluster(self, spec: RunSpec) -> Cluster:
         """Return the possible targets of a run's faults."""
@@ -127,18 +131,18 @@ def resolve(spec: RunSpec) -> Resolved:
     workload = registry.find("workloads", spec.workload, beside=system if is_own_workload else None).value
     faults = {name: find_fault(system, name).make() for name in spec.plan.fault_names}
     system = system.for_run(workload, settings)
-    asked = (spec.consistency, *spec.promises) if spec.consistency else spec.promises
-    resolved = resolve_parts(system, spec.bugs, workload, faults, asked, settings=settings)
-    if spec.consistency:
-        resolved = replace(
-            resolved, of_history=tuple(level for level in resolved.of_history if level in asked)
-        )
-        if not resolved.of_history:
-            raise UsageError(
-                f"The workload {workload.name} has no consistency levels; leave out --consistency."
-            )
+    resolved = resolve_parts(
+        system,
+        spec.bugs,
+        workload,
+        faults,
+        spec.promises,
+        settings=settings,
+        level=spec.consistency or "",
+        other_model=spec.model or "",
+    )
     resolved = with_staleness(resolved, None if spec.max_staleness is UNSET else spec.max_staleness)
-    if resolved.model is not None and is_users(resolved.model) and spec.converts_values:
+    if resolved.model is not None and is_users(resolved.model) and spec.converts_values and not spec.model:
         resolved = replace(resolved, may_convert_values=True)
     return at_time_scale(resolved, spec)
 
@@ -195,8 +199,13 @@ def resolve_parts(
     asked: Sequence[str] = (),
     *,
     settings: Mapping[str, Any] | None = None,
+    level: str = "",
+    other_model: str = "",
 ) -> Resolved:
     """Resolve a system, a workload and their dependencies. `asked` are properties beyond the system's own.
+
+    One of those replaces an earlier one of its name. `level` replaces the levels that the system claims, and
+    `other_model` the workload's model.
 
     Raises:
         UsageError: a part does not exist or can't be built, or two bugs can't be combined.
@@ -207,35 +216,66 @@ def resolve_parts(
         raise UsageError(f"{str(error).removesuffix('.')}.") from error
     with registry.answering_for(system):
         promised = system.promised(workload.name, {**system.settings, **(settings or {})})
-    system_properties = promised if workload.model or not attribute_of(workload, "checked_properties") else ()
-    of_history = tuple(
-        dict.fromkeys(str(name) for name in (*system_properties, *asked) if name in CONSISTENCY)
-    )
-    if of_history and not workload.model:
+    asked_levels = [*filter(None, [level]), *(name for name in asked if name in CONSISTENCY)]
+    if asked_levels and not other_model and workload.model == GSet.name and issubclass(workload, SetWorkload):
+        other_model = GrowSet.name  # the workload's own allows stale reads, and has no levels
+    model = _model_of(workload, other_model)
+    takes_claims = not level and (model is not None or not attribute_of(workload, "checked_properties"))
+    claimed = [str(name) for name in promised if takes_claims and name in CONSISTENCY]
+    of_history = tuple(dict.fromkeys((*claimed, *asked_levels))) or LINEARIZABLE[: bool(other_model)]
+    if of_history and model is None:
         raise UsageError(
             f"The workload {workload.name} has no `model`, which is needed to check that {system.name} is "
             f"{of_history[0]}."
         )
-    promises: dict[str, Any] = {}
-    usual = workload.usual_promises if set(promised) <= set(CONSISTENCY) else ()
-    for names, beside in (
-        (promised, system),
-        ((*usual, *attribute_of(workload, "checked_properties")), workload),
-        (asked, None),
-    ):
-        for name in names:
-            if name not in CONSISTENCY:
-                prop = registry.find_property(name, beside=beside, others=CONSISTENCY).make()
-                promises.setdefault(prop.name, prop)
-    model = registry.find("models", workload.model, beside=workload).make() if workload.model else None
-    stated = (*asked, *(promised if _states_its_properties(system) else ()))
-    if type(model) is GSet and issubclass(workload, SetWorkload) and set(stated) & set(LINEARIZABLE):
+    is_prompt = _states_its_properties(system) and set(promised) & set(LINEARIZABLE)
+    if type(model) is GSet and issubclass(workload, SetWorkload) and is_prompt and not other_model:
         model = PromptSet()
     if model is not None and getattr(model, "checked_by", False):
         of_history = (model.name,)  # such a model states a guarantee of its own, and has no levels
     elif model is not None:
         _check_levels(model, workload, of_history)
-    return Resolved(system, classes, workload, model, faults, tuple(promises.values()), of_history)
+    promises = _properties(system, workload, promised, asked)
+    return Resolved(system, classes, workload, model, faults, promises, of_history, other_model=other_model)
+
+
+def _model_of(workload: type[Workload], other_model: str) -> Model | None:
+    if not (other_model or workload.model):
+        return None
+    found = registry.find("models", other_model or workload.model, beside=None if other_model else workload)
+    model: Model = found.make()
+    return model
+
+
+def _properties(
+    system: type[System], workload: type[Workload], promised: Sequence[Any], asked: Sequence[str]
+) -> tuple[Property, ...]:
+    """Return the properties other than levels that the system or the workload names, or that are asked for."""
+
+    def made(names: Sequence[Any], beside: type | None) -> list[Property]:
+        others = (name for name in names if name not in CONSISTENCY)
+        return [registry.find_property(name, beside=beside, others=CONSISTENCY).make() for name in others]
+
+    usual = workload.usual_promises if set(promised) <= set(CONSISTENCY) else ()
+    of_workload = (*usual, *attribute_of(workload, "checked_properties"))
+    own: dict[str, Property] = {}
+    for prop in (*made(promised, system), *made(of_workload, workload)):
+        own.setdefault(prop.name, prop)
+    return tuple((own | {prop.name: prop for prop in made(asked, None)}).values())
+
+
+def refuse_unchecked(resolved: Resolved, level: str | None, properties: Sequence[str]) -> None:
+    """Raise `UsageError` if a level that is asked for, also as a property, would not be checked.
+
+    `resolve` does not call this, since a stored run of an earlier release may name such a level.
+    """
+    for name in filter(None, [level, *(name for name in properties if name in CONSISTENCY)]):
+        if name not in resolved.of_history:
+            raise UsageError(
+                f"The workload {resolved.workload.name} is judged by the model {resolved.of_history[0]}, "
+                f"which has no consistency levels, so it can't be checked for {name}. Leave that out, or "
+                "name a model that has levels with --model."
+            )
 
 
 def _states_its_properties(system: type[System]) -> bool:
@@ -248,7 +288,7 @@ def _check_levels(model: Model, workload: type[Workload], levels: Sequence[str])
     for level in levels:
         if level not in LINEARIZABLE:
             try:
-                check_history(build_history([]), model, consistency=level)
+                check_history(build_history([]), model, consistency=level if level not in BETWEEN else LEVELS[0])
             except ModelMismatch as error:
                 raise UsageError(
                     f"The workload {workload.name} can't be checked for {level}. {error}"

@@ -132,13 +132,13 @@ class GrowOnlySets(DataType):
 
         Other calls get None, which selects the default wording.
         """
-        return [elements_found(operation)] if operation.f == "read" and call.known else None
+        return [elements_found(operation)] if operation.f != "add" and call.known else None
 
 
 def _comes_back(names: Names, refutation: Refutation) -> bool:
     """Return whether a later read has the element. The algorithm may have seen only a part of the history."""
     sought = set(map(freeze, refutation.elements or ()))
-    reads = (each for each in names.after(refutation.core[0]) if each.f == "read" and each.status == "ok")
+    reads = (each for each in names.after(refutation.core[0]) if each.f != "add" and each.status == "ok")
     return any(not sought.isdisjoint(map(freeze, each.result or ())) for each in reads)
 
 
@@ -178,11 +178,11 @@ def _words(operations: Sequence[Operation], refutation: Refutation) -> list[str]
     """
     core = [operations[call] for call in refutation.core]
     did = [
-        f"read {elements_found(call)}" if call.f == "read" else f"add of {show(call.value)}" for call in core
+        f"read {elements_found(call)}" if call.f != "add" else f"add of {show(call.value)}" for call in core
     ]
     names = [f"{call.by}'s {what} ({call.place})" for call, what in zip(core, did, strict=True)]
     elements = [show(element) for element in refutation.elements or ()]
-    seen = f" contains {elements[0]} and" if core[1:] and core[1].f == "read" else ""
+    seen = f" contains {elements[0]} and" if core[1:] and core[1].f != "add" else ""
     return [
         text.format(*names, call=core, did=did, e=elements, seen=seen) for text in _WORDS[refutation.rule]
     ]
@@ -198,7 +198,7 @@ def _witness_of(calls: Calls, kinds: Kinds, refutation: Refutation, algorithm: s
         assert isinstance(found, Refutation)
         refutation = found
     members = sorted(refutation.core)
-    reads = [call for call in members if kinds.calls[calls.kinds[call]].f == "read"]
+    reads = [call for call in members if kinds.calls[calls.kinds[call]].f != "add"]
     # The window must hold every read whole. An add that returns later need not have happened yet.
     end = max(calls.invokes[members[-1]], *(calls.returns[call] for call in reads))
     crashed = {call for call in members if end < calls.returns[call] < FOREVER}
@@ -228,7 +228,7 @@ def _restricted_kinds(
     described = []
     for number in members:
         call = kinds.calls[calls.kinds[number]]
-        if call.f == "read":
+        if call.f != "add":
             call = call._replace(result=[value for value in call.result if freeze(value) in chosen])
         if number in crashed:
             call = call._replace(result=None, known=False)
@@ -237,7 +237,7 @@ def _restricted_kinds(
     no_access = [NONE] * len(members)  # none of the calls is described as an access to a register
     return Kinds(
         calls=described,
-        observer=[call.f == "read" for call in described],
+        observer=[call.f != "add" for call in described],
         flat=[False] * len(members),
         reads=no_access,
         writes=no_access,
