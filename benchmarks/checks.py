@@ -117,6 +117,22 @@ def shown(seconds: float) -> str:
     return "-" if seconds == inf else f"{seconds:.{2 if seconds < 1 else 1}f}"
 
 
+def within(seconds: int, command: Sequence[str]) -> list[str]:
+    """Return a command that is ended after so much processor time."""
+    return ["sh", "-c", f'ulimit -t {seconds}; exec "$@"', "sh", *command]
+
+
+def write_history(file: Path, case: Case, seed: int) -> None:
+    """Write a history in a child, since a check would inherit the peak memory of this process."""
+    child = get_context("fork").Process(
+        target=lambda: file.write_text(as_json_lines(iter(case.lines(seed=seed))))
+    )
+    child.start()
+    child.join()
+    if child.exitcode:
+        raise SystemExit(f"The history of {case.name} could not be written.")
+
+
 class Measurements:
     """Checks histories, unless the file of results has them already."""
 
@@ -151,23 +167,14 @@ class Measurements:
         key = (tool, case.name, seed)
         if key not in self._known:
             self._write(case, seed)
-            limited = ["sh", "-c", f'ulimit -t {self._asked.limit}; exec "$@"', "sh", *command]
-            self._known[key] = run([*limited, self._file.name], self._file.parent)
+            self._known[key] = run(within(self._asked.limit, [*command, self._file.name]), self._file.parent)
             saved_results.keep(self._results, {"of": key, "used": self._known[key]})
         return self._known[key]
 
     def _write(self, case: Case, seed: int) -> None:
-        """Write a history in a child, since a check would inherit the peak memory of this process."""
-        if self._written == (case.name, seed):
-            return
-        child = get_context("fork").Process(
-            target=lambda: self._file.write_text(as_json_lines(iter(case.lines(seed=seed))))
-        )
-        child.start()
-        child.join()
-        if child.exitcode:
-            raise SystemExit(f"The history of {case.name} could not be written.")
-        self._written = (case.name, seed)
+        if self._written != (case.name, seed):
+            write_history(self._file, case, seed)
+            self._written = (case.name, seed)
 
 
 def sizes(measured: Measurements, _asked: argparse.Namespace) -> Iterator[Sequence[str]]:

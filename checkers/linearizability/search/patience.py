@@ -21,8 +21,8 @@ PATIENCE_STEPS_PER_CALL = 100
 
 The exact searches are quick on a short key, so they should not have to wait long.
 """
-SHORT_TURNS = (2_000, 4_000, 8_000)
-"""After each of these numbers of steps without progress, the sweep gets a short turn."""
+SHORT_TURN_STEPS = 2_000
+"""After this many steps without progress, the sweep gets a turn of the same length."""
 SUSPICION_STEPS = 50_000
 """After this many steps without progress, the search pauses for a cheap attempt to refute the key.
 

@@ -184,7 +184,7 @@ class Finder:
         """Pass the returns that need no choice, and queue the choices. Return whether none is left."""
         graph: Graph = self._graph
         while True:
-            graph.look(here.state, here.stage)
+            graph.look(here.state, here.stage, here.taken)
             here.needed &= ~here.state.parked
             wanted: Opening = graph.open[here.stage][0]
             if here.needed & wanted.bit:

@@ -37,6 +37,8 @@ class State:
         self.successors: dict[int, State | None] | None = None
         self.looked_before: UInt64 = 0
         """The stage after the one that `parked` and `moves` describe."""
+        self.unasked = 0
+        """The bits of the open calls that they leave out."""
         self.parked = 0
         """The bits of the open calls that leave the state as it is."""
         self.moves: list[Opening] | None = None
@@ -60,15 +62,20 @@ SAME, _UNASKED = State(None), State(None)
 
 def key_of(value: Any) -> Hashable:
     """Return a hashable form that tells states apart as `freeze` does, and is quicker to make of tuples."""
-    if type(value) is frozenset:
+    kind = type(value)
+    if kind is int or kind is str:
+        return value  # type: ignore[no-any-return]  # one of those two
+    if kind is frozenset:
         return ("other", frozenset, value)
     if not isinstance(value, tuple):
         return freeze(value)
-    parts: list[Hashable] = ["tuple"]
     for part in value:
         kind = type(part)
-        parts.append(part if kind is int or kind is str or part is None else key_of(part))
-    return tuple(parts)
+        if kind is not int and kind is not str and part is not None:
+            break
+    else:
+        return ("flat", value)
+    return ("tuple", *[key_of(part) for part in value])
 
 
 class Graph:
@@ -191,20 +198,24 @@ class Graph:
             found = state.successors[kind] = self.numbered(found)
         return found
 
-    def look(self, state: State, stage: UInt64) -> None:
-        """Note which open calls leave a state as it is, and which change it."""
+    def look(self, state: State, stage: UInt64, taken: int) -> None:
+        """Note which of the open calls that are not `taken` leave a state as it is, and which change it."""
         opening: Opening
         if state.looked_before == stage + 1:
-            return
+            if state.unasked & taken == state.unasked:
+                return
+            taken &= state.unasked
         parked = 0
         moves: list[Opening] = []
         opened: list[Opening] = self.open[stage]
         for opening in opened:
-            after = self.after(state, opening.kind)
-            if after is SAME:
-                parked |= opening.bit
-            elif after is not None:
-                moves.append(opening)
+            if not opening.bit & taken:
+                after = self.after(state, opening.kind)
+                if after is SAME:
+                    parked |= opening.bit
+                elif after is not None:
+                    moves.append(opening)
+        state.unasked = taken
         state.parked = parked
         state.moves = moves
         state.looked_before = stage + 1
@@ -214,7 +225,7 @@ class Graph:
         opening: Opening
         other: Opening
         found: list[Opening] = []
-        self.look(state, stage)
+        self.look(state, stage, taken)
         assert state.moves is not None
         for opening in state.moves:
             if not opening.bit & taken:

@@ -17,7 +17,9 @@ if TYPE_CHECKING:
     from .graph import Trail
 
 UInt64: TypeAlias = int
-STEPS_PER_CHARGE: UInt64 = 256
+WORK_PER_CHARGE: UInt64 = 1024
+WORK_PER_CONFIGURATION: UInt64 = 2
+"""Reaching this many configurations, or asking the model about as many timeouts, counts as visiting one."""
 
 
 class Configuration:
@@ -43,7 +45,6 @@ class Place:
         """Those that have passed the return."""
         self.waiting: Configuration | None = None
         """Those that take further calls first."""
-        self.parked: UInt64 = 0
         self.jumps: list[int] = []
         """Of the first `asked` kinds of timeouts, those that change the state."""
         self.asked: UInt64 = 0
@@ -62,6 +63,7 @@ class Sweep:
         """By kind, the numbers of its timeouts so far. The oldest is used first."""
         self._kinds: list[int] = []
         self._supplied = 0
+        self._work: UInt64 = 0
         self._turn: UInt64 = 0
         """Counts the attempts to pass a return. The attributes below belong to the current one."""
         self._wanted: UInt64 = 0
@@ -131,12 +133,17 @@ class Sweep:
         while done < len(self._waiting):
             here = self._waiting[done]
             done += 1
-            if not done % STEPS_PER_CHARGE:
-                budget.charge(STEPS_PER_CHARGE)
+            if self._work > WORK_PER_CHARGE:
+                self._charge(budget)
             if not here.is_dominated:
                 self._extend(here)
-        budget.charge(done % STEPS_PER_CHARGE)
+        self._charge(budget)
         return [here for here in self._kept if not here.is_dominated]
+
+    def _charge(self, budget: Budget) -> None:
+        configurations = self._work // WORK_PER_CONFIGURATION
+        self._work %= WORK_PER_CONFIGURATION
+        budget.charge(configurations)
 
     def _extend(self, here: Configuration) -> None:
         graph: Graph = self._graph
@@ -165,6 +172,7 @@ class Sweep:
             if after is not None and after is not SAME:
                 place.jumps.append(self._kinds[place.asked])
             place.asked += 1
+            self._work += 1
         return place.jumps
 
     def _place_of(self, state: State) -> Place:
@@ -172,9 +180,7 @@ class Sweep:
             state.place = Place()
         place: Place = state.place
         if place.turn != self._turn:
-            self._graph.look(state, self.returned)
             place.turn = self._turn
-            place.parked = state.parked
             place.kept = place.waiting = None
         return place
 
@@ -188,7 +194,10 @@ class Sweep:
         """
         place: Place = self._place_of(state)
         new: Configuration | None
-        needed &= ~place.parked
+        self._work += 1
+        self._graph.look(state, self.returned, taken)
+        parked: UInt64 = state.parked
+        needed &= ~parked
         if owed & self._wanted and not needed & self._wanted:
             new = self._inserted(place.kept, state, needed, taken & ~self._wanted, used)
             if new is not None:
