@@ -155,8 +155,8 @@ def main() -> int:
     for release, rows in results.items():
         then, now = sum(row.then.seconds for row in rows), sum(row.now.seconds for row in rows)
         print(
-            f"Costs of checks: {release} decides {len(rows)} of {len(chosen)} histories, in {then:.0f} s. They "
-            f"now take {now:.0f} s, and {sum(row.is_worse for row in rows)} are worse."
+            f"Costs of checks: {release} decides {len(rows)} of {len(chosen)} histories, in {then:.0f} s. "
+            f"They now take {now:.0f} s, and {sum(row.is_worse for row in rows)} are worse."
         )
     return int(any(not rows or any(row.is_worse for row in rows) for rows in results.values()))
 

@@ -27,7 +27,7 @@ _CGROUP_FILES = {
     "": ("", "memory.max", "memory.current", "inactive_file"),
     "memory": ("/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"),
 }
-"""For cgroups of version 2 and 1: the mount, the limit, the use, and the part of the use that is spare cache."""
+"""For cgroups of version 2 and 1: the mount, the limit, the use, and the spare cache within that use."""
 
 
 class Limit(NamedTuple):

@@ -25,7 +25,7 @@ GROWTH = 8
 QUICK_STEPS = 10
 """The states per operation that a search may visit to show that no bound at all is kept."""
 QUICK_MAX_READS = 2_000
-"""That is not tried with more reads. They would all be open at once, which takes quadratic time and memory."""
+"""That is not tried with more reads. All would be open at once, which takes quadratic time and memory."""
 
 
 class Kept(NamedTuple):

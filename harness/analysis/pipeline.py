@@ -324,7 +324,9 @@ def _check_run(path: Path, options: CheckOptions) -> Verdict:
     from ..store.directory import RunDirectory
 
     own = options.own_model
-    model = options.model if own is None else f"{getattr(own, '__module__', '')}:{getattr(own, '__name__', '')}"
+    model = (
+        options.model if own is None else f"{getattr(own, '__module__', '')}:{getattr(own, '__name__', '')}"
+    )
     claims = OtherClaims(model, options.consistency, options.max_staleness, options.properties)
     has_claims = claims != OtherClaims()
     of_files = options.stated(vars(options).keys() - {*OF_RUNS, *OtherClaims._fields})

@@ -101,7 +101,9 @@ def explain(
             say_which_code(run, console(), as_it_was=True)
             emit(show(verdict))
             return verdict.exit_code
-    return answer(file, replace(asked, verbose=True), Files(certificate, witness, dot), show, json_output=json_output)
+    return answer(
+        file, replace(asked, verbose=True), Files(certificate, witness, dot), show, json_output=json_output
+    )
 
 
 def _list_key(path: Path, key: str, around: float | None, options: CheckOptions, *, json_output: bool) -> int:

@@ -288,7 +288,9 @@ def _check_levels(model: Model, workload: type[Workload], levels: Sequence[str])
     for level in levels:
         if level not in LINEARIZABLE:
             try:
-                check_history(build_history([]), model, consistency=level if level not in BETWEEN else LEVELS[0])
+                check_history(
+                    build_history([]), model, consistency=level if level not in BETWEEN else LEVELS[0]
+                )
             except ModelMismatch as error:
                 raise UsageError(
                     f"The workload {workload.name} can't be checked for {level}. {error}"

@@ -207,7 +207,7 @@ SILENT_READ = [
 
 def test_so_is_a_question_about_a_field(monkeypatch):
     assert "--rename get:value:=info" in splitbrain.check(SILENT_READ).reason
-    monkeypatch.setattr(budget, "FOLLOW_UP_SECONDS", -1)
+    monkeypatch.setattr(budget, "THOROUGH_SECONDS", -1)
     verdict = splitbrain.check(SILENT_READ)
     assert verdict.valid is False
     assert "(--rename get:value:=info)" in verdict.remarks[-1]
@@ -227,7 +227,7 @@ def test_a_violation_is_withdrawn_if_the_time_for_other_interpretations_runs_out
 
     def slowly(case):
         result = decide(case)
-        now[0] += budget.FOLLOW_UP_SECONDS + 1
+        now[0] += budget.THOROUGH_SECONDS + 1
         return result
 
     lines = in_turn(read(0, 0), write(1, 1), write(1, 2), read(0, 1))

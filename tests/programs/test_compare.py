@@ -1,5 +1,6 @@
 """`make compare` tells a regression from a mend, and runs a release again only for a changed program."""
 
+import subprocess
 import sys
 from pathlib import Path
 
@@ -96,6 +97,24 @@ def test_a_pattern_that_matches_nothing_is_refused():
     assert choose([CORRECT, TWIN], ["twin"]) == [TWIN]
     with pytest.raises(SystemExit, match="matches stroe"):
         choose([CORRECT, TWIN], ["store", "stroe"])
+
+
+@pytest.mark.parametrize(
+    ("patterns", "is_wanted"), [([], True), (["simulated"], True), (["costs"], True), (["store"], False)]
+)
+def test_costs_are_compared_unless_single_programs_are_chosen(patterns, is_wanted):
+    assert compare.wants_costs(patterns) is is_wanted
+
+
+@pytest.mark.slow
+def test_a_check_that_costs_more_than_the_releases_fails_the_comparison(tmp_path):
+    release = tmp_path / "splitbrain"
+    release.write_text("#!/bin/sh\n")  # it passes any history at no cost
+    release.chmod(0o755)
+    script = [sys.executable, compare.TOP / "benchmarks/costs.py", release, "--only", "^echo 2 correct"]
+    done = subprocess.run(script, capture_output=True, text=True, check=False)
+    assert done.returncode == 1
+    assert done.stdout.startswith("worse  echo 2 correct: VALID in 0.0")
 
 
 def test_each_correct_program_has_a_twin():

@@ -73,6 +73,10 @@ EFFECTS = {
         {"consistency": "sequential", "workload": "register"},
         lambda run: "sequential" in run.checks,
     ),
+    "model": (
+        {"model": "cas-register", "workload": "register"},
+        lambda run: run.verdict.model == "cas-register",
+    ),
     "promises": ({"promises": ["assertions"]}, lambda run: "assertions" in run.checks),
     "settings": (
         {"system": STORE, "settings": {"how": "refuses"}, "plan": [{**PAUSE, "fault": "kill"}]},

@@ -81,5 +81,7 @@ RULES: Mapping[str, Rule] = {
 }
 MODELS: Mapping[str, DataType] = dict.fromkeys(
     ("grow-set", "set-full"),
-    DataType(("add", "read", "final-read"), _translate, _start, some_elements=Restriction(_looked_at, _held_of)),
+    DataType(
+        ("add", "read", "final-read"), _translate, _start, some_elements=Restriction(_looked_at, _held_of)
+    ),
 )

@@ -23,9 +23,10 @@ ELSEWHERE = {
     "reading": "tests/histories/test_twins.py",
     "max_staleness": "tests/checkers/staleness/test_against_brute_force.py",
     "missing": "tests/analysis/test_missing.py",
+    "properties": "tests/judging/test_other_claims.py",
     "format": "tests/analysis/test_injected_bugs.py",
 }
-BEAR_ON_NO_VERDICT = {"timeout", "max_memory", "sensitivity"}
+BEAR_ON_NO_VERDICT = {"timeout", "max_memory", "sensitivity", "verbose"}
 REGISTERS = ("register", "cas-register")
 STATES = {
     **{name: [(value, text(value)) for value in (None, 1, 2)] for name in REGISTERS},

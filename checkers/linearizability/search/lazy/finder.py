@@ -20,7 +20,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import deque
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from .graph import MAX_STATES, SAME, Graph, Opening, State
 from .hints import Hints
@@ -29,12 +29,21 @@ if TYPE_CHECKING:
     from ....budget import Budget
     from .graph import Trail
 
+    Visits: TypeAlias = dict[tuple[int, int, int], tuple[tuple[int, int], ...]]
+    """By configuration, the cost and the used timeouts of its last visits."""
+
 STEPS_PER_CHARGE = 256
-PRICES = ((6, 3, 2), (12, 6, 0), (3, 3, 3), (24, 6, 1))
-"""Each restart takes the next row. The columns are the prices of the latest timeout, of each doubling of a
-timeout's age, and of taking a call before one that the results show first."""
+PRICES = ((3, 6, 3, 2), (6, 12, 6, 0), (9, 3, 1, 3), (12, 24, 6, 1), (1, 3, 3, 3))
+"""Each restart takes the next row. The columns are the prices of a timeout that shows soon, of the latest
+other timeout, of each doubling of a timeout's age, and of taking a call before one that the results show
+first."""
 CROWD, CROWD_PRICE = 256, 2
 """From this many configurations in one stage on, each doubling puts the further ones off by that price."""
+MAX_VISITS = 3
+"""After a restart, a configuration is continued this often if other timeouts have led to it.
+
+A limit is needed because a counter, for example, reaches one sum in countless ways.
+"""
 RETURNS_PER_CHECKPOINT = 32
 RESTART_CHECKPOINTS = 4
 """A restart begins at this many points of the old path, since the last may be in a dead end."""
@@ -55,7 +64,7 @@ many."""
 
 
 class Path:
-    """A partial order: its state, the open calls that it needs and has taken, and the timeouts that it used."""
+    """A partial order: its state, the open calls that it needs and has taken, and the timeouts it used."""
 
     def __init__(self, state: State, stage: int, needed: int, taken: int, used: int) -> None:
         self.state = state
@@ -84,8 +93,8 @@ class Finder:
         self._queue: dict[int, deque[Path]] = {}
         """The paths to continue, by their cost less their stage."""
         self._least = 0
-        self._costs: dict[int, dict[tuple[int, int, int], int]] = {}
-        """By stage, the least cost at which each configuration was reached."""
+        self._visits: dict[int, Visits] = {}
+        """By stage, the configurations that were continued."""
         # Most histories without timeouts need no hints.
         self._hints: Hints | None = Hints(graph) if graph.timeouts else None
         self._checkpoints: list[Path] = []
@@ -96,7 +105,7 @@ class Finder:
         """The steps since the last progress of this attempt."""
         self._given_up = 0
         """The steps of the attempts that were given up since `furthest` last grew."""
-        self._timeout_price, self._age_price, self._order_price = PRICES[0]
+        self._soon_price, self._timeout_price, self._age_price, self._order_price = PRICES[0]
         if graph.by_return:
             if not graph.open:
                 graph.add_stage()
@@ -135,13 +144,14 @@ class Finder:
     def _restart(self) -> None:
         self._restarts += 1
         self._stuck += 1
-        self._timeout_price, self._age_price, self._order_price = PRICES[self._restarts % len(PRICES)]
+        prices = PRICES[self._restarts % len(PRICES)]
+        self._soon_price, self._timeout_price, self._age_price, self._order_price = prices
         self._begin_at(self.furthest - (2 * RETURNS_PER_CHECKPOINT << self._stuck))
 
     def _begin_at(self, stage: int) -> None:
         here: Path
         self._queue = {}
-        self._costs = {}
+        self._visits = {}
         self._least = 0
         self._given_up += self._stalled
         self._stalled = 0
@@ -214,19 +224,22 @@ class Finder:
         """Queue the paths that take one more call, unless this configuration was reached more cheaply."""
         graph: Graph = self._graph
         opening: Opening
-        costs: dict[tuple[int, int, int], int] | None = self._costs.get(here.stage)
-        if costs is None:
-            costs = self._costs[here.stage] = {}
-            self._costs.pop(here.stage - KEPT_RETURNS, None)
+        visits = self._visits.get(here.stage)
+        if visits is None:
+            visits = self._visits[here.stage] = {}
+            self._visits.pop(here.stage - KEPT_RETURNS, None)
         key = (here.state.number, here.needed, here.taken)
-        known = costs.get(key)
-        if known is not None and known <= here.cost:
-            return
-        costs[key] = here.cost
-        delay = CROWD_PRICE * (len(costs) // CROWD).bit_length()
+        earlier = visits.get(key, ())
+        delay = CROWD_PRICE * (len(visits) // CROWD).bit_length()
+        for cost, used in earlier:
+            if cost <= here.cost:
+                if not self._stuck or len(earlier) >= MAX_VISITS or used & here.used == used:
+                    return
+                delay += self._timeout_price
+        visits[key] = ((here.cost, here.used), *earlier[: MAX_VISITS - 1])
         if graph.begun[here.stage]:
             here.tier = FIRST_TIER
-            self._push(here, here.cost + self._timeout_price // 2 + delay)
+            self._push(here, here.cost + min(self._soon_price, self._timeout_price) + delay)
         moves: list[Opening] = graph.moves(here.state, here.stage, here.needed, here.taken)
         if self._hints is not None:
             self._take_as_shown(here, moves, self._hints, delay)
@@ -290,7 +303,7 @@ class Finder:
         cost = here.cost + self._timeout_price + self._age_price * (here.tier - FIRST_TIER - 1)
         next_cost = cost + self._age_price
         if here.tier == FIRST_TIER:
-            cost = here.cost + self._timeout_price // 2
+            cost = here.cost + self._soon_price
             for shown, number in hints.awaited(here.stage):
                 if 0 <= shown - here.stage < SOON_RETURNS and self._is_left(here, number):
                     chosen.append(number)

@@ -23,7 +23,7 @@ WORK_PER_CONFIGURATION: UInt64 = 2
 
 
 class Configuration:
-    """A partial order: its state, the open calls that it needs and has taken, and the timeouts that it used."""
+    """A partial order: its state, the open calls that it needs and has taken, and the timeouts it used."""
 
     def __init__(self, state: State) -> None:
         self.state = state

@@ -11,8 +11,9 @@ from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.explain.prefix import longest_prefix
 from splitbrain.checkers.linearizability.fast import banks
 from splitbrain.checkers.linearizability.normalising import normalise
-from splitbrain.checkers.linearizability.search import optimistic
-from splitbrain.checkers.linearizability.search.compiled import run
+from splitbrain.checkers.linearizability.search import choose, patience
+from splitbrain.checkers.linearizability.search.lazy import finder
+from splitbrain.checkers.linearizability.search.lazy.graph import Graph
 from splitbrain.checkers.models import BUILT_IN
 from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history
@@ -43,13 +44,13 @@ def test_the_permutations_of_slow_appends_do_not_hide_an_earlier_mistake():
         dict(zip(("process", "type", "f", "value"), each, strict=True)) for each in events
     )
     columns = normalise(history, Texts(), "", keyed=False)
-    search = optimistic.OptimisticSearch(optimistic.problem_of(columns.keys[0], columns.kinds, Texts(), ""))
-    assert search.run(Budget(), patience=20_000)[:3] == [1, 0, 10]  # the slow ones have 109,600 orders
+    search = finder.Finder(Graph(columns.keys[0], columns.kinds, Texts(), "", None))
+    assert search.run(Budget(), 20_000)[:3] == [1, 0, 10]  # the slow ones have 109,600 orders
 
 
 @pytest.fixture
 def _soon_suspicious(monkeypatch):
-    monkeypatch.setattr(optimistic, "SUSPICION_STEPS", 2_000)
+    monkeypatch.setattr(choose, "SUSPICION_STEPS", 2_000)
 
 
 @pytest.mark.costly
@@ -65,7 +66,7 @@ def test_a_store_that_stands_still_is_refuted_before_the_optimistic_search_gives
 def test_the_optimistic_search_goes_on_after_a_false_suspicion(model, monkeypatch):
     lines = history_of(model, 600, 0.08, clients=4)
     unpaused, work = proved(model, lines)
-    monkeypatch.setattr(optimistic, "SUSPICION_STEPS", 1)
+    monkeypatch.setattr(choose, "SUSPICION_STEPS", 1)
     monkeypatch.setattr(banks, "SUSPICION_TURNS", 1)
     paused, same_work = proved(model, lines)
     assert (paused.valid, paused.certificate, same_work) == (True, unpaused.certificate, work)
@@ -80,9 +81,9 @@ def test_the_greedy_search_forgets_the_timeouts_that_it_has_used():
 
 def test_transactions_get_one_optimistic_search(monkeypatch):
     begun = []
-    problem_of = optimistic.problem_of
-    monkeypatch.setattr(optimistic, "problem_of", lambda *key: begun.append(key) or problem_of(*key))
-    monkeypatch.setattr(optimistic, "PATIENCE_STEPS", 0)
+    make = finder.Finder
+    monkeypatch.setattr(finder, "Finder", lambda graph: begun.append(graph) or make(graph))
+    monkeypatch.setattr(patience, "PATIENCE_STEPS", 0)
     assert proved("multi-register", history_of("multi-register", 60, clients=3))[0].valid is True
     assert len(begun) == 1
 
@@ -104,13 +105,28 @@ def test_replaying_the_order_before_a_violation_keeps_to_the_budget():
     assert len(steps) == 50
 
 
+def of_own_model(name, operations, timeouts=0.0, **store):
+    """Return the verdict under a user's model, and the work before any witness."""
+    budget = Budget(configurations=2_000_000)
+    budget.witnesses = 0
+    history = build_history(history_of(name, operations, timeouts, **store))
+    return check_linearizable(history, OWN_MODELS[name], budget=budget).valid, budget.spent
+
+
 @pytest.mark.costly
-def test_a_users_model_with_endless_states_gets_the_compiled_search(monkeypatch):
-    searches = []
-    prepare = run.prepare
-    monkeypatch.setattr(
-        run, "prepare", lambda *key, **how: searches.append(prepare(*key, **how)) or searches[-1]
-    )
-    history = build_history(history_of("Stock", 10_000, broken=True, seed=1))
-    assert check_linearizable(history, OWN_MODELS["Stock"]).valid is False
-    assert (searches[0].is_partial, searches[0].has_left_table) == (True, False)
+def test_a_correct_queue_with_timeouts_is_decided_by_what_later_results_show():
+    valid, work = of_own_model("BoundedQueue", 3_000, 0.02, seed=1)
+    assert valid is True
+    assert work < 200_000
+
+
+@pytest.mark.costly
+def test_a_timeout_that_was_spent_in_place_of_another_is_taken_back():
+    assert of_own_model("Config", 10_000, 0.02, seed=1)[0] is True
+
+
+@pytest.mark.costly
+def test_a_key_that_the_sweep_refutes_quickly_does_not_wait_for_the_optimistic_search():
+    valid, work = of_own_model("Config", 1_500, broken=True, seed=1)
+    assert valid is False
+    assert work < patience.PATIENCE_STEPS / 2
