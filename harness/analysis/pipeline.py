@@ -177,8 +177,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
             "the model got arguments and results as the file has them; if it expects them as built-in "
             "models get them, set `takes_conventions = True` in it"
         )
-    if budget.is_brief and not budget.ended and (UNSHRUNK in result.reason or NOT_EARLIEST in result.reason):
-        remarks.append(SHRINK_FURTHER)
+    remarks += _on_a_hurried_witness(result, budget)
     if result.valid is False and result.certificate is not None and is_users(model):
         remarks.insert(0, UNVERIFIABLE)
     sensitivity = None
@@ -196,6 +195,11 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
         remarks=(*history.notes, *defaults, *dict.fromkeys(remarks)),
         history=history,
     )
+
+
+def _on_a_hurried_witness(result: CheckResult, budget: Budget) -> list[str]:
+    was_hurried = UNSHRUNK in result.reason or NOT_EARLIEST in result.reason
+    return [SHRINK_FURTHER] if was_hurried and budget.is_brief and not budget.ended else []
 
 
 def _may_have_lagged(result: CheckResult, case: HistoryToDecide) -> bool:
@@ -324,13 +328,13 @@ def _check_run(path: Path, options: CheckOptions) -> Verdict:
     from ..store.directory import RunDirectory
 
     own = options.own_model
-    model = (
-        options.model if own is None else f"{getattr(own, '__module__', '')}:{getattr(own, '__name__', '')}"
-    )
+    if not isinstance(own, type | None):
+        raise UsageError(f"The model for a run must be a name or a subclass of Model, not {own!r}.")
+    model = options.model if own is None else f"{own.__module__}:{own.__qualname__}"
     claims = OtherClaims(model, options.consistency, options.max_staleness, options.properties)
     has_claims = claims != OtherClaims()
     of_files = options.stated(vars(options).keys() - {*OF_RUNS, *OtherClaims._fields})
-    if of_files or (has_claims and is_sql_witness(path)) or not isinstance(own, type | None):
+    if of_files or (has_claims and is_sql_witness(path)):
         raise UsageError(
             f"{path} is a run, which records how it is checked. "
             f"To use other options, check {path / 'history.jsonl'}."

@@ -250,7 +250,7 @@ def _model_of(workload: type[Workload], other_model: str) -> Model | None:
 def _properties(
     system: type[System], workload: type[Workload], promised: Sequence[Any], asked: Sequence[str]
 ) -> tuple[Property, ...]:
-    """Return the properties other than levels that the system or the workload names, or that are asked for."""
+    """Return the properties other than levels that the system or the workload names, and the `asked`."""
 
     def made(names: Sequence[Any], beside: type | None) -> list[Property]:
         others = (name for name in names if name not in CONSISTENCY)
@@ -289,7 +289,7 @@ def _check_levels(model: Model, workload: type[Workload], levels: Sequence[str])
         if level not in LINEARIZABLE:
             try:
                 check_history(
-                    build_history([]), model, consistency=level if level not in BETWEEN else LEVELS[0]
+                    build_history([]), model, consistency=BETWEEN[level][0] if level in BETWEEN else level
                 )
             except ModelMismatch as error:
                 raise UsageError(

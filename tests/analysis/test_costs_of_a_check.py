@@ -15,25 +15,11 @@ from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.staleness.conclusions import NOT_MEASURED
 
 MB = limits.MEGABYTE
+CALLS = [("append", "a", "a"), ("append", "b", "b"), ("get", None, "a"), ("get", None, "ab")]
 STALE_READ = [
-    {
-        "process": process,
-        "type": kind,
-        "f": f,
-        "key": "k",
-        "value": value,
-        "time": 1_000_000_000 + 10_000_000 * step,
-    }
-    for step, (process, kind, f, value) in enumerate(
-        [
-            *[(0, kind, "append", piece) for piece in "ab" for kind in ("invoke", "ok")],
-            *[
-                (1, kind, "get", found)
-                for text in ("a", "ab")
-                for kind, found in (("invoke", None), ("ok", text))
-            ],
-        ]
-    )
+    {"process": 0, "type": kind, "f": f, "key": "k", "value": value, "time": (2 * step + lasting) * 10**8}
+    for step, (f, argument, result) in enumerate(CALLS, start=10)
+    for kind, value, lasting in (("invoke", argument, 0), ("ok", result, 1))
 ]
 
 

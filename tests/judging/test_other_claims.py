@@ -9,17 +9,17 @@ from splitbrain.errors import UsageError
 from splitbrain.main import main
 
 pytestmark = pytest.mark.costly
-SHORT = {"on": "sim", "faults": "none", "time_limit": 2, "rate": 100, "seed": 1}
+SHORT = {"on": "sim", "faults": "none", "time_limit": 2, "rate": 100, "seed": 1, "workload": "register"}
 MINE = """
 from splitbrain.checkers.models import ILLEGAL, Model
-from splitbrain.systems import Property, Violation
+from splitbrain.systems import Broken, Property
 
 
 class Forgetful(Model):
     name = "forgetful"
 
     def step(self, state, call):
-        return ILLEGAL if call.f == "get" and call.known and call.result is not None else state
+        return ILLEGAL if call.f == "read" and call.known and call.result is not None else state
 
 
 class Few(Property):
@@ -27,7 +27,7 @@ class Few(Property):
 
     def check(self, run):
         if len(run.operations) > {most}:
-            yield Violation("Too many operations.")
+            yield Broken("MANY", "Too many operations.", ((run.operations[0], "is the first"),))
 """
 
 
@@ -74,9 +74,9 @@ def test_a_run_keeps_the_model_that_it_was_given(tmp_path):
 
 def test_a_level_that_the_model_lacks_is_refused(tmp_path):
     with pytest.raises(UsageError, match="can't be checked for linearizable"):
-        stored(tmp_path, workload="set", model="g-set", promises=["linearizable"])
+        stored(tmp_path, model="g-set", promises=["linearizable"])
     with pytest.raises(UsageError, match="can't be checked for linearizable"):
-        splitbrain.check(stored(tmp_path, workload="set").run, "g-set", consistency="linearizable")
+        splitbrain.check(stored(tmp_path).run, "g-set", consistency="linearizable")
 
 
 def test_a_file_has_no_properties():

@@ -113,11 +113,18 @@ def test_lateness_is_a_violation_only_where_linearizability_is_claimed_in_so_man
     from splitbrain.servers import Servers
     from splitbrain.spec.resolve import resolve_parts
 
-    def is_strict(asked=(), **attributes):
+    def is_strict(**attributes):
         system = type("Store", (Servers,), attributes)
-        return isinstance(resolve_parts(system, (), SetWorkload, {}, asked).model, PromptSet)
+        return isinstance(resolve_parts(system, (), SetWorkload, {}).model, PromptSet)
 
     assert not is_strict()
     assert not is_strict(promises=("serializable",))
     assert is_strict(promises=("linearizable",))
-    assert is_strict(["linearizable"])
+
+
+def test_a_set_is_checked_for_linearizability_if_that_is_asked_for():
+    from splitbrain.servers import Servers
+    from splitbrain.spec.resolve import resolve_parts
+
+    resolved = resolve_parts(type("Store", (Servers,), {}), (), SetWorkload, {}, ["linearizable"])
+    assert (resolved.model.name, resolved.of_history) == ("grow-set", ("linearizable",))

@@ -23,7 +23,7 @@ from collections import deque
 from typing import TYPE_CHECKING, TypeAlias
 
 from .graph import MAX_STATES, SAME, Graph, Opening, State
-from .hints import Hints
+from .hints import QUEUE, STACK, Hints
 
 if TYPE_CHECKING:
     from ....budget import Budget
@@ -241,14 +241,37 @@ class Finder:
             here.tier = FIRST_TIER
             self._push(here, here.cost + min(self._soon_price, self._timeout_price) + delay)
         moves: list[Opening] = graph.moves(here.state, here.stage, here.needed, here.taken)
-        if self._hints is not None:
-            self._take_as_shown(here, moves, self._hints, delay)
-            return
-        for opening in reversed(moves):
-            self._take(here, opening, here.cost, delay)
+        if self._hints is not None and self._hints.discipline == QUEUE:
+            self._take_as_in_a_queue(here, moves, self._hints, delay)
+        elif self._hints is not None and self._hints.discipline == STACK:
+            self._take_as_in_a_stack(here, moves, self._hints, delay)
+        else:
+            for opening in reversed(moves):
+                self._take(here, opening, here.cost, delay)
 
-    def _take_as_shown(self, here: Path, moves: list[Opening], hints: Hints, delay: int) -> None:
-        """Queue the moves so that, as in a queue, a call that shows before the returning one goes first."""
+    def _take_as_in_a_stack(self, here: Path, moves: list[Opening], hints: Hints, delay: int) -> None:
+        """Queue the moves so that those without an argument go first, and then the one that lies lowest.
+
+        A call lies below another if it returns before that one can show, and shows only after it.
+        """
+        opening: Opening
+        lowest: Opening = self._graph.open[here.stage][0]
+        never = len(self._graph.by_return)
+        for opening in moves:
+            is_later = hints.shown.get(opening.call, never) > hints.shown.get(lowest.call, never)
+            if is_later and opening.rank < hints.asked_for.get(lowest.call, never):
+                lowest = opening
+        for opening in reversed(moves):
+            if opening.call not in hints.naming:
+                lowest = opening
+        for opening in reversed(moves):
+            if opening is not lowest:
+                self._take(here, opening, here.cost + self._order_price, delay)
+        if lowest in moves:
+            self._take(here, lowest, here.cost, delay)
+
+    def _take_as_in_a_queue(self, here: Path, moves: list[Opening], hints: Hints, delay: int) -> None:
+        """Queue the moves so that a call that shows before the returning one goes first."""
         graph: Graph = self._graph
         opening: Opening | None
         wanted: Opening = graph.open[here.stage][0]

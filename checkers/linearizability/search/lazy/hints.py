@@ -1,7 +1,8 @@
 """Guesses from later results when a call took effect, without knowing the model. Compiled as a whole.
 
 A queue that hands out job 7 before job 8 shows in which order the two went in, and that job 7 went in even
-if its call timed out. A wrong guess costs time, and never changes a verdict.
+if its call timed out. A stack shows the opposite order, and a cache none, so the history itself is asked which
+holds. A wrong guess costs time, and never changes a verdict.
 """
 
 from __future__ import annotations
@@ -13,6 +14,9 @@ from .graph import Graph  # noqa: TC001 - the compiler takes the type from it
 
 MAX_NAMING_CALLS = 8
 """A number or text that at most this many calls have as an argument tells which call a result comes from."""
+QUEUE, STACK, NEITHER = 1, -1, 0
+COMPARED_CALLS, MAJORITY = 8, 9
+"""Each call is compared with that many before it. A discipline needs nine pairs for each one against it."""
 STAGES_PER_BLOCK = 32
 MAX_AWAITED_BLOCKS = 256
 """A timeout that shows only later than this is not awaited from its start, since that would be quadratic."""
@@ -39,7 +43,11 @@ class Hints:
         """By call, the stage in which the call that shows its argument returns."""
         self.asked_for: dict[int, int] = {}
         """By call, the stage in which that call begins."""
+        self.naming: set[int] = set()
+        """The calls that have a number or a text in their argument."""
         self._read_results(graph, ends)
+        self.discipline = self._discipline(graph)
+        """`QUEUE`, `STACK` or `NEITHER`: in which order the results show the calls."""
         self._awaited: dict[int, list[tuple[int, int]]] = {}
         functions: dict[str, list[int]] = {}
         for number, call in enumerate(graph.timeouts):
@@ -57,6 +65,7 @@ class Hints:
         for call, kind in enumerate(calls.kinds):
             for atom in atoms(graph.described[kind].value, []):
                 naming.setdefault(atom, []).append(call)
+                self.naming.add(call)
         for stage, call in enumerate(graph.by_return):
             described = graph.described[calls.kinds[call]]
             if described.result == described.value:  # an echo shows nothing
@@ -67,6 +76,24 @@ class Hints:
                     if other != call and other not in self.shown and calls.invokes[other] < ends[stage]:
                         self.shown[other] = stage
                         self.asked_for[other] = bisect_left(ends, calls.invokes[call])
+
+    def _discipline(self, graph: Graph) -> int:
+        """Count in which order two calls show that followed each other, and both ended before either showed."""
+        in_order = reversed_order = 0
+        earlier: list[int] = []
+        for stage, call in enumerate(graph.by_return):
+            if self.asked_for.get(call, 0) > stage:
+                for other in earlier[-COMPARED_CALLS:]:
+                    if (
+                        graph.calls.returns[other] < graph.calls.invokes[call]
+                        and self.asked_for[other] > stage
+                    ):
+                        in_order += self.shown[other] < self.asked_for[call]
+                        reversed_order += self.shown[call] < self.asked_for[other]
+                earlier.append(call)
+        if in_order >= MAJORITY * (reversed_order + 1):
+            return QUEUE
+        return STACK if reversed_order >= MAJORITY * (in_order + 1) else NEITHER
 
     def awaited(self, stage: int) -> list[tuple[int, int]]:
         """Return the timeouts that have begun around a stage and show later: when, and their numbers."""
