@@ -142,6 +142,7 @@ class Budget:
         """The processor time that has been used under `follow_up` and `second_look`, in seconds."""
         self.lacked_memory = False
         """Whether this budget has reached the limit on memory."""
+        self._began = time.process_time()
         self._configurations = configurations
         self._most = sys.maxsize if configurations is None else configurations
         self._memory_due = -math.inf
@@ -248,7 +249,9 @@ class Budget:
         The proof took `seconds`, for so many `operations`. Every step that only adds words to a verdict
         takes its time from here.
         """
-        brief = max(BRIEF_SECONDS, seconds + READING_SECONDS_PER_OPERATION * operations)
+        # On a busy machine, the proof's seconds are more than its processor time.
+        proving = min(seconds, time.process_time() - self._began - self.followed_up)
+        brief = max(BRIEF_SECONDS, proving + READING_SECONDS_PER_OPERATION * operations)
         allowed = brief if self.is_brief else _thorough_seconds(seconds, operations)
         return self._for(share * (allowed - self.followed_up))
 

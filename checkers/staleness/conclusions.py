@@ -36,8 +36,11 @@ SUSPICIOUS_SHARE = 0.25
 """It may also be a loss if it lasts for this share of the history, however long the other lags are."""
 PLOTTED_POINTS = 300
 NOT_MEASURED = "To learn whether the reads were only stale, and by how much, check again with --verbose."
-BISECTION_SECONDS_PER_OPERATION = 2e-5
-"""The least that a search for the bound takes: ten checks. It isn't begun if there is less time than that."""
+REGISTER_SECONDS_PER_OPERATION, BISECTION_SECONDS_PER_OPERATION = 5e-6, 2e-5
+"""The least that finding the bound takes for registers, and by ten checks for any other model.
+
+It isn't begun if there is less time than that.
+"""
 
 
 def with_lags(
@@ -116,6 +119,7 @@ def with_least_bound(
 def _as_staleness(
     result: CheckResult, reads: Reads, measurer: Measurer, bound: int | None
 ) -> tuple[CheckResult, list[str]]:
+    measurer.require_seconds(REGISTER_SECONDS_PER_OPERATION * len(reads.history))
     lags = measurer.certain_lags()
     kept = None
     if lags is None:

@@ -58,7 +58,7 @@ class SetFull(SetWorkload):
     name = "set-full"
     summary = "as set, and clients also read it while they add"
     functions = ("add", "read")
-    cannot_show = "stale reads, which it allows; bugs in removals"
+    cannot_show = "stale reads, unless `--consistency linearizable` is asked for; bugs in removals"
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         reads = gen.stagger(READ_SECONDS, gen.repeat({"f": "read", "key": KEY}), random)

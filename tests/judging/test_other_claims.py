@@ -23,7 +23,7 @@ class Forgetful(Model):
 
 
 class Few(Property):
-    name = "few"
+    name, summary = "few", "there are few operations"
 
     def check(self, run):
         if len(run.operations) > {most}:
