@@ -22,7 +22,7 @@ _STATM = "/proc/self/statm"
 MEMORY_SHARE = 0.75
 """The share of the memory within its reach that a check takes by default. The rest is for its last step, for
 writing the verdict, and for other processes."""
-_READINGS_PER_SECOND = 20
+_READINGS_PER_SECOND = 10
 _CGROUP_FILES = {
     "": ("", "memory.max", "memory.current", "inactive_file"),
     "memory": ("/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"),

@@ -1,7 +1,7 @@
 """Guesses from later results when a call took effect, without knowing the model. Compiled as a whole.
 
 A queue that hands out job 7 before job 8 shows in which order the two went in, and that job 7 went in even
-if its call timed out. A stack shows the opposite order, and a cache none, so the history itself is asked which
+if its call timed out. A stack shows the opposite order, and a cache none, so the history is asked which
 holds. A wrong guess costs time, and never changes a verdict.
 """
 
@@ -78,7 +78,7 @@ class Hints:
                         self.asked_for[other] = bisect_left(ends, calls.invokes[call])
 
     def _discipline(self, graph: Graph) -> int:
-        """Count in which order two calls show that followed each other, and both ended before either showed."""
+        """Count in which order two calls show, if one followed the other and neither had shown by then."""
         in_order = reversed_order = 0
         earlier: list[int] = []
         for stage, call in enumerate(graph.by_return):
