@@ -140,6 +140,8 @@ class Budget:
         """The number of search states visited so far."""
         self.followed_up = 0.0
         """The processor time that has been used under `follow_up` and `second_look`, in seconds."""
+        self.proof_seconds = 0.0
+        """The processor time of the proof that this budget follows, as far as it is known."""
         self.lacked_memory = False
         """Whether this budget has reached the limit on memory."""
         self._began = time.process_time()
@@ -250,8 +252,8 @@ class Budget:
         takes its time from here.
         """
         # On a busy machine, the proof's seconds are more than its processor time.
-        proving = min(seconds, time.process_time() - self._began - self.followed_up)
-        brief = max(BRIEF_SECONDS, proving + READING_SECONDS_PER_OPERATION * operations)
+        self.proof_seconds = min(seconds, time.process_time() - self._began - self.followed_up)
+        brief = max(BRIEF_SECONDS, self.proof_seconds + READING_SECONDS_PER_OPERATION * operations)
         allowed = brief if self.is_brief else _thorough_seconds(seconds, operations)
         return self._for(share * (allowed - self.followed_up))
 
@@ -272,6 +274,7 @@ class Budget:
 
         began = time.process_time()
         share = Budget(max(0.0, seconds), self.max_memory_mb, clock, is_brief=self.is_brief)
+        share.proof_seconds = self.proof_seconds
         try:
             yield share
         finally:

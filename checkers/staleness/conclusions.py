@@ -39,8 +39,9 @@ NOT_MEASURED = "To learn whether the reads were only stale, and by how much, che
 REGISTER_SECONDS_PER_OPERATION, BISECTION_SECONDS_PER_OPERATION = 5e-6, 2e-5
 """The least that finding the bound takes for registers, and by ten checks for any other model.
 
-It isn't begun if there is less time than that.
+It isn't begun if there is less time than that, or than `BISECTION_CHECKS` times that of the proof.
 """
+BISECTION_CHECKS = 2
 
 
 def with_lags(
@@ -123,7 +124,7 @@ def _as_staleness(
     lags = measurer.certain_lags()
     kept = None
     if lags is None:
-        measurer.require_seconds(BISECTION_SECONDS_PER_OPERATION * len(reads.history))
+        measurer.require_seconds(BISECTION_SECONDS_PER_OPERATION * len(reads.history), BISECTION_CHECKS)
         if kept := measurer.least_bound(bound or 0):
             lags = measurer.lags_under(kept)
     if lags is None:

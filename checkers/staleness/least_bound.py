@@ -75,8 +75,9 @@ class Measurer:
             for calls in columns.keys
         ]
 
-    def require_seconds(self, seconds: float) -> None:
-        """Raise `BudgetExceeded` unless the budget has that much time."""
+    def require_seconds(self, seconds: float, checks: int = 0) -> None:
+        """Raise `BudgetExceeded` unless the budget has that much time, and that of so many more checks."""
+        seconds = max(seconds, checks * self._budget.proof_seconds)
         if self._budget.timeout is not None and self._budget.timeout < seconds:
             raise BudgetExceeded(f"the time limit of {self._budget.timeout:g} s")
 

@@ -22,13 +22,15 @@ from contextlib import suppress
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.histories.gc_pause import collection_paused
+
 from ...models.amounts import by_account
 from ...models.bank import Bank, OverdraftBank
 from ...models.base import ILLEGAL
 from ...values import ANYTHING
 from ..calls import FOREVER, Calls, Kinds
 from ..outcome import Linearization, Outcome, Refutation, Undecided
-from ..search.patience import is_worth_trying
+from ..search.patience import first_patience, is_worth_trying
 from . import shortfalls
 from .likely_transfers import LikelyTransfers
 from .read_by_read import ReadByRead, patience_for
@@ -57,6 +59,11 @@ SUSPICION_TURNS = 2_000
 """After this many turns without progress, the heuristic search pauses for a cheap attempt to refute.
 
 Few dead ends in a valid history last this long.
+"""
+LONG_MIN_CALLS = 30_000
+"""In a history this long with few clients, the optimistic search for any model gets the next turn.
+
+It is slower at first, but is not held up by the hundreds of timeouts that never took effect.
 """
 MAX_OPTIONAL_TRANSFERS = 36
 MAX_UNHALVED_TRANSFERS = 5
@@ -107,7 +114,8 @@ def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Bank) -> Outcome:
         if (read := search.wrong_total()) is not None:
             return Refutation("no-sum", (read,))
         # Without timeouts and with few clients, listing all sets is about as fast, and it refutes too.
-        is_calm = FOREVER not in calls.returns and calls.most_open() < MIN_OPEN_CALLS
+        is_crowded = calls.most_open() >= MIN_OPEN_CALLS
+        is_calm = FOREVER not in calls.returns and not is_crowded
         if is_calm and (outcome := _by_counting(search, calls, model)):
             return outcome
         guided = search.read_by_read(calls, model)
@@ -115,6 +123,8 @@ def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Bank) -> Outcome:
         order = guided.run(watch, min(SUSPICION_TURNS, patience))
         if order is None and not is_calm and (outcome := _by_counting(search, calls, model)):
             return outcome
+        if order is None and patience and len(calls.kinds) >= LONG_MIN_CALLS and not is_crowded:
+            order = search.by_optimistic_search(calls, kinds, model)
         order = order or guided.run(watch, patience)
         return Linearization(order) if order and search.is_legal(order, model) else search.run(model)
     except _TooHardError as error:
@@ -195,6 +205,17 @@ class _Search:
                 transfers[call] = Transfer(0, 0, 0)
         opening = None if self._opening is None else balances(by_account(self._opening))
         return ReadByRead(calls, LikelyTransfers(calls, reads, transfers, overdraft=bank.overdraft), opening)
+
+    def by_optimistic_search(self, calls: Calls, kinds: Kinds, bank: Bank) -> list[int] | None:
+        """Return an order, if the optimistic search for any model finds one in its first turn."""
+        from ..search.lazy.finder import Finder
+        from ..search.lazy.graph import Graph
+
+        model, state = bank.starting(self._opening)
+        with collection_paused():
+            return Finder(Graph(calls, kinds, model, state, None)).run(
+                self._watch.budget, first_patience(calls)
+            )
 
     def is_legal(self, order: Sequence[int], bank: Bank) -> bool:
         """Return whether the bank's model accepts the calls in `order`.

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     """The calls that were taken, each with its stage, the latest first."""
 
 UInt64: TypeAlias = int
-MAX_STATES = 20_000
+MAX_STATES = 3_000
 """With more states than this, all are forgotten. A state that is reached again then has two numbers."""
 UNNUMBERED = -1
 

@@ -10,13 +10,15 @@ from bisect import bisect_left
 from typing import TYPE_CHECKING, TypeAlias
 
 from ...outcome import Cut, Known, Linearization, Refutation
-from .graph import MAX_STATES, SAME, Graph, Opening, State
+from .graph import SAME, Graph, Opening, State
 
 if TYPE_CHECKING:
     from ....budget import Budget
     from .graph import Trail
 
 UInt64: TypeAlias = int
+MAX_STATES = 20_000
+"""It forgets later than the other search, since it comes back to a state in many stages."""
 WORK_PER_CHARGE: UInt64 = 1024
 WORK_PER_CONFIGURATION: UInt64 = 2
 """Reaching this many configurations, or asking the model about as many timeouts, counts as visiting one."""
