@@ -13,6 +13,7 @@ FOLDER = Path(__file__).parents[2] / "benchmarks"
 IN_CI = {
     "acceptor_restart": "100",
     "checks": "--only ^1,000.op|^kv.0.correct|^echo --seeds 1",
+    "costs": f"{shlex.quote(str(Path(sys.executable).with_name('splitbrain')))} --only ^echo",
     "findings": "quorum-kv --failures 1",
     "invalid_memory": "2000",
     "log_forms": "--operations 300 --rounds 1",

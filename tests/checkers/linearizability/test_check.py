@@ -221,12 +221,12 @@ def test_a_search_out_of_time_is_unknown_and_says_how_far_it_came():
     result = check_linearizable(
         build_history(_many_orders(26)),
         CasRegister,
-        timeout=50,
+        timeout=8,
         method="configurations",
         clock=lambda: next(ticks),
     )
     assert result.valid == "unknown"
-    assert "the time limit of 50 s was reached when" in result.reason
+    assert "the time limit of 8 s was reached when" in result.reason
     assert "of 27 completed operations" in result.reason
 
 
