@@ -53,6 +53,7 @@ MAX_RESTARTS = 16
 """The search gives up after this many restarts without progress, by when it has run for minutes."""
 SOON_RETURNS = 48
 """A timeout that a result shows within this many returns is tried first."""
+MAX_IN_A_ROW = 3
 RESERVED_TIERS = 3
 """For this many tiers, a timeout is saved for the later result that shows it."""
 KEPT_RETURNS = 1_000
@@ -304,18 +305,36 @@ class Finder:
         new.trail = (opening.call, here.stage, here.trail)
         self._push(new, cost + delay)
 
-    def _assume(self, here: Path, number: int, cost: int, delay: int) -> None:
-        """Queue the path on which a timeout takes effect now, if it has any."""
+    def _assume(self, here: Path, number: int, cost: int, delay: int) -> Path | None:
+        """Queue and return the path on which a timeout takes effect now, if it has any."""
         graph: Graph = self._graph
         call = graph.timeouts[number]
         kind = graph.calls.kinds[call]
         after = graph.after(here.state, kind)
-        if after is not None and after is not SAME:
-            new: Path = here.copy(cost)
-            new.state = graph.entered(here.state, kind)
-            new.used |= 1 << number
-            new.trail = (call, here.stage, here.trail)
-            self._push(new, cost + delay)
+        if after is None or after is SAME:
+            return None
+        new: Path = here.copy(cost)
+        new.state = graph.entered(here.state, kind)
+        new.used |= 1 << number
+        new.trail = (call, here.stage, here.trail)
+        self._push(new, cost + delay)
+        return new
+
+    def _assume_in_a_row(self, here: Path, number: int, cost: int, hints: Hints) -> None:
+        """Assume a timeout, and for little more also the equal ones before it.
+
+        Two jobs in a row may have gone to workers that timed out. At the full price for each, the search
+        would first try all that is cheaper.
+        """
+        new: Path | None = here
+        for further in range(MAX_IN_A_ROW):
+            assert new is not None
+            new = self._assume(new, number, cost + further, 0)
+            number = hints.equal_before[number]
+            while number >= 0 and here.used >> number & 1:
+                number = hints.equal_before[number]
+            if new is None or number < 0:
+                break
 
     def _try_tier(self, here: Path) -> None:
         """Queue the timeouts of the path's tier, and the path itself for the next tier."""
@@ -334,7 +353,7 @@ class Finder:
             for numbers in hints.timeouts_by_function:
                 is_last = self._choose_latest(here, numbers, hints, chosen) and is_last
         for number in reversed(chosen):
-            self._assume(here, number, cost, 0)
+            self._assume_in_a_row(here, number, cost, hints)
         if not is_last:
             here.tier += 1
             self._push(here, next_cost)

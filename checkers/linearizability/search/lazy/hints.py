@@ -50,7 +50,12 @@ class Hints:
         """`QUEUE`, `STACK` or `NEITHER`: in which order the results show the calls."""
         self._awaited: dict[int, list[tuple[int, int]]] = {}
         functions: dict[str, list[int]] = {}
+        self.equal_before: list[int] = []
+        """By timeout, the number of the last one of its kind before it, or -1."""
+        latest: dict[int, int] = {}
         for number, call in enumerate(graph.timeouts):
+            self.equal_before.append(latest.get(calls.kinds[call], -1))
+            latest[calls.kinds[call]] = number
             functions.setdefault(graph.described[calls.kinds[call]].f, []).append(number)
             shown = self.shown.get(call, -1)
             last = shown // STAGES_PER_BLOCK
