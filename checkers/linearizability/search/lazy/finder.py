@@ -48,7 +48,12 @@ RETURNS_PER_CHECKPOINT = 32
 RESTART_CHECKPOINTS = 4
 """A restart begins at this many points of the old path, since the last may be in a dead end."""
 RESTART_STEPS = 20_000
-"""The steps without progress after which the search first restarts. They grow by half with each restart."""
+"""The steps without progress after which the search first restarts. They grow by half with each restart.
+
+A short key gets two for each return, and at least a quarter of these.
+"""
+STEPS_PER_RETURN = 8
+"""What a restart counts for each return that it has to pass again."""
 MAX_RESTARTS = 16
 """The search gives up after this many restarts without progress, by when it has run for minutes."""
 SOON_RETURNS = 48
@@ -99,6 +104,7 @@ class Finder:
         # Most histories without timeouts need no hints.
         self._hints: Hints | None = Hints(graph) if graph.timeouts else None
         self._checkpoints: list[Path] = []
+        self._restart_steps = min(RESTART_STEPS, max(RESTART_STEPS // 4, 2 * len(graph.by_return)))
         self._restarts = 0
         self._stuck = 0
         """The restarts since `furthest` last grew."""
@@ -134,7 +140,7 @@ class Finder:
             if self._hints is None and self._stalled > 2 * STEPS_PER_CHARGE:
                 self._hints = Hints(graph)
                 self._begin_at(self.furthest - KEPT_RETURNS)
-            elif not self._queue or self._stalled > RESTART_STEPS * 1.5**self._stuck:
+            elif not self._queue or self._stalled > self._restart_steps * 1.5**self._stuck:
                 self._restart()
             if len(graph.states) > MAX_STATES + self._stalled:
                 graph.forget()
@@ -147,7 +153,9 @@ class Finder:
         self._stuck += 1
         prices = PRICES[self._restarts % len(PRICES)]
         self._soon_price, self._timeout_price, self._age_price, self._order_price = prices
-        self._begin_at(self.furthest - (2 * RETURNS_PER_CHECKPOINT << self._stuck))
+        back = min(self.furthest, 2 * RETURNS_PER_CHECKPOINT << self._stuck)
+        self._given_up += STEPS_PER_RETURN * back
+        self._begin_at(self.furthest - back)
 
     def _begin_at(self, stage: int) -> None:
         here: Path
