@@ -88,3 +88,12 @@ def test_a_search_ends_with_a_reason_before_the_memory_does(tmp_path):
     done = subprocess.run(limited, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 2, done.stderr
     assert "three quarters of the memory" in json.loads(done.stdout)["reason"]
+
+
+def test_further_keys_get_no_witness_once_the_time_for_words_is_spent(monkeypatch):
+    lines = [{**line, "key": key} for key in "xy" for line in STALE_READ]
+    assert len(splitbrain.check(lines, "kv").violations) == 2
+    monkeypatch.setattr(budget, "BRIEF_SECONDS", -1)
+    monkeypatch.setattr(budget, "READING_SECONDS_PER_OPERATION", -1)
+    hurried = splitbrain.check(lines, "kv")
+    assert "2 keys are invalid, 1 of them with a witness" in hurried.reason
