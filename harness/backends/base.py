@@ -56,7 +56,10 @@ class ClearLinks:
 
 @dataclass(frozen=True)
 class Kill:
-    """Kill a node with SIGKILL. Unsynced writes survive, as in a page cache. Outcome: {"pid": old}."""
+    """Kill a node with SIGKILL. Its unsynced writes survive. As a step, it is undone by a restart.
+
+    For maintainers: the outcome is {"pid": old}.
+    """
 
     node: str
 
@@ -269,13 +272,33 @@ class Harass:
     bodies: tuple[Mapping[str, Any], ...] = ()
 
 
+ONLY_FOR_SERVERS = "The steps `Call` and `Run` work only on the servers of an adapter."
+
+
+@dataclass(frozen=True)
+class Call:
+    """A step that calls a method of a server's adapter with a new connection to a node, and some `arguments`.
+
+    The arguments must be JSON. If the method has a parameter `random`, it also gets a `random.Random` that
+    follows from the run's seed. It is called again while it raises or returns False, for up to ten seconds.
+    `undo` names a method that is called without arguments when the fault ends.
+
+    For maintainers: the outcome is that of a `Maintain` with one call.
+    """
+
+    node: str
+    method: str
+    arguments: Sequence[Any] = ()
+    undo: str | None = None
+
+
 @dataclass(frozen=True)
 class Maintain:
     """Start or `stop` an operator's task on a server, such as a compaction, for the fault named `fault`.
 
-    `task` names a method of the server's adapter. It is called until it succeeds, and then again after each
-    `every` seconds. Outcome of stopping: {"successes": n}, and of the last success {"on": node, "attempts":
-    n, "result": what it returned}.
+    `task` names a task of the server's adapter. It is called as by `Call`, and then again after each `every`
+    seconds. Outcome of stopping: {"successes": n, "calls": [...]}. Each successful call has {"time":
+    nanoseconds, "on": node, "attempts": n, "result": what it returned}, and the last one's stand beside them.
     """
 
     node: str
@@ -319,6 +342,8 @@ class RunCommand:
     name: str
     step: str
     damages: bool = False
+    commands: Mapping[str, Sequence[str]] | None = None
+    """The command of each step, if it is not one that the adapter has declared under `name`."""
 
 
 Action: TypeAlias = (
@@ -342,6 +367,7 @@ Action: TypeAlias = (
     | FireTimer
     | Forge
     | Harass
+    | Call
     | Maintain
     | ChangeMembers
     | ChangeBuild

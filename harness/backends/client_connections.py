@@ -28,7 +28,7 @@ from splitbrain.systems.runtime.streams import Stream, connect
 from splitbrain.systems.runtime.wire import credential
 
 from ..agent.network.link_policy import LinkState, lift_all, total
-from .base import CLIENTS, Action, LinkPolicy, Probe, Request
+from .base import CLIENTS, ONLY_FOR_SERVERS, Action, Call, LinkPolicy, Probe, Request, RunCommand
 from .events import ActionDone, ClientDisconnected, ClientMessage, ClientUnreachable
 from .parts import Clients
 
@@ -74,6 +74,8 @@ class NodeClients(Clients):
             self.send(session, action.node, {**action.body, "msg_id": 1})
         elif isinstance(action, Probe) and CLIENTS in (action.source, action.destination):
             self.probe(ticket, action.source, action.destination, action.within)
+        elif isinstance(action, Call | RunCommand):
+            self._cluster.events.append(ActionDone(ticket, {}, ONLY_FOR_SERVERS))
         else:
             return False
         return True

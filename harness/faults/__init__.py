@@ -1,8 +1,9 @@
-"""Write a fault of your own. docs/examples/freeze_leader.py is a complete example.
+"""Write a fault of your own. docs/examples/reconfigure.py is a complete example.
 
 A fault is a subclass of `Fault`, and its parameters are the fields of a dataclass. It does nothing to the
-cluster itself. Its method `begin` returns the actions that start and end the fault, and says how to see that
-they worked. splitbrain performs the actions, so it can always end the fault, even after an error.
+cluster itself. Its method `begin` returns `in_steps(...)`, with steps that call your adapter, run a command,
+cut nodes off, or kill them. splitbrain takes the steps, so it can always undo them, even after an error. To
+choose each action and its evidence yourself, return an `Injection`, as docs/examples/freeze_leader.py does.
 
 If your fault only changes what happens to messages, subclass `LinkFault` instead. Return something like
 `LinkPolicy(delay=0.3, loss=0.1)` from its method `policy`.
@@ -15,22 +16,29 @@ don't declare which nodes they make unavailable: `judging/rules/healthy_spans.py
 actions.
 """
 
-from ..backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
+from ..backends.base import CLIENTS, Call, ClearLinks, Kill, LinkPolicy, Pause, SetLinks
 from .base import Draw, Fault, Injection
 from .evidence import Evidence, links_alive, links_silent
 from .kinds.network import LinkFault
+from .steps import Cut, Run, in_steps
 from .targets import leader
 
 __all__ = [
     "CLIENTS",
+    "Call",
     "ClearLinks",
+    "Cut",
     "Draw",
     "Evidence",
     "Fault",
     "Injection",
+    "Kill",
     "LinkFault",
     "LinkPolicy",
+    "Pause",
+    "Run",
     "SetLinks",
+    "in_steps",
     "leader",
     "links_alive",
     "links_silent",

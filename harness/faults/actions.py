@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 from splitbrain.systems.contract import SECOND
 
 from ..backends.base import (
+    Call,
     ChangeMembers,
     Harass,
     LinkCounters,
@@ -38,7 +39,7 @@ if TYPE_CHECKING:
 ACTION_TIMEOUT_NS = 30 * SECOND
 """The timeout of an action, after which it fails with an error."""
 
-UNORDERED = (Probe, LinkCounters, Request, Harass, Maintain, ChangeMembers)
+UNORDERED = (Probe, LinkCounters, Request, Harass, Call, Maintain, ChangeMembers)
 """Actions that change no node's process or disk, so that none has to wait for them."""
 
 Done: TypeAlias = Callable[[Mapping[str, Any], str | None, int], None]
@@ -142,7 +143,7 @@ class Performer:
         self._open[ticket] = replace(ordered, give_up=now + self._timeout(ordered.action))
 
     def _timeout(self, action: Action) -> int:
-        awaits_node = isinstance(action, Restart | Terminate | RunCommand | Maintain | ChangeMembers)
+        awaits_node = isinstance(action, Restart | Terminate | RunCommand | Call | Maintain | ChangeMembers)
         return ACTION_TIMEOUT_NS + (restart_allowance(self._backend) if awaits_node else 0)
 
     def _complete(self, ordered: _Ordered, outcome: Mapping[str, Any], error: str | None, now: int) -> None:

@@ -1,4 +1,4 @@
-"""Aims a generated fault at a role (`kill@worker`), or at the links between two (`partition@worker/redis`).
+"""Fixes the target or the parameters of a generated fault, as `kill@worker` does (`steering.py`).
 
 Only the drawing changes. A plan has the plain name of the fault and an ordinary target, so everything that
 reads, runs or shrinks plans works as it does for any other.
@@ -6,14 +6,16 @@ reads, runs or shrinks plans works as it does for any other.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..backends.base import CLIENTS
 from ..errors import UsageError, meant
 from .base import Draw, Fault, Room, parameters
 from .kinds.network import LinkFault
-from .random_plan import rooms_of
-from .targets import QUANTITIES
+from .rooms import rooms_of
+from .steering import read_steering
+from .targets import QUANTITIES, read_aim
 
 if TYPE_CHECKING:
     from random import Random
@@ -25,14 +27,36 @@ CHOOSE_LINKS = ("shape", "direction", "groups")
 """Parameters by which a fault chooses its links in other ways than `links`."""
 
 
-def aimed(fault: type[Fault], system: type[System], aim: str) -> type[Fault]:
-    """Return a variant of a fault class that hits only one role, or only the links between two roles.
-
-    `aim` is the text after the `@` in a name such as `kill@worker` or `partition@worker/redis`.
+def steered(fault: type[Fault], system: type[System], name: str) -> type[Fault]:
+    """Return a variant of a fault class that keeps to what its `name` in `--faults` fixes.
 
     Raises:
         UsageError: the system has no such role, or the fault can't be aimed at links.
     """
+    target, fixed, _ = read_steering(name)
+    if "/" in target or target in system.roles:
+        fault = _at_roles(fault, system, target)
+        target = ""
+    if not (target or fixed):
+        return fault
+
+    def draw(self: Fault, random: Random, room: Room) -> Draw:
+        drawn_target, drawn = fault.draw(self, random, room._replace(wild=False))
+        if target and read_aim(target, replace(room.cluster, leaders=tuple(system.leaders))) is None:
+            known = [*system.leaders, *QUANTITIES, *room.cluster.sets, *room.cluster.nodes]
+            raise UsageError(
+                f"{name}: {system.name} has no role or target {target!r}{meant(target, known)}; it has "
+                f"{', '.join(known)}."
+            )
+        if target or fixed.keys() & {*CHOOSE_LINKS}:  # the fault's own choice of links could contradict them
+            return Draw(target or None, {key: drawn[key] for key in drawn if key not in CHOOSE_LINKS} | fixed)
+        return Draw(drawn_target, {**drawn, **fixed})
+
+    return _drawing(fault, draw)
+
+
+def _at_roles(fault: type[Fault], system: type[System], aim: str) -> type[Fault]:
+    """Return a fault that hits only one role (`worker`), or the links between two (`worker/redis`)."""
     name = f"{fault.name}@{aim}"
     roles = aim.split("/")
     known = [*system.roles, *([CLIENTS] if len(roles) == 2 else [])]

@@ -109,7 +109,7 @@ class Draw(NamedTuple):
 
 
 class Fault(ABC):
-    """The base class of faults. Give each parameter a default, and keep no state on the object."""
+    """The base class of faults. Give each parameter a default, and keep any state in `view.state`."""
 
     name: ClassVar[str]
     summary: ClassVar[str]
@@ -161,12 +161,13 @@ class Fault(ABC):
     adds_up: ClassVar[bool] = False
     """Whether repeating the fault could exceed what the system tolerates, so a simulated case has it once."""
 
-    @abstractmethod
     def draw(self, random: Random, room: Room) -> Draw:
-        """Choose this fault's target and parameters for a random plan.
+        """Choose this fault's target and parameters for a random plan. By default it leaves all to `begin`.
 
         If possible, the fault should take at most `room.spare` nodes out of service.
         """
+        del random, room
+        return Draw(None, {})
 
     def capabilities(self) -> tuple[str, ...]:
         """Return the required backend capabilities. Override this if they depend on the parameters."""
@@ -196,7 +197,9 @@ class Fault(ABC):
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Choose the nodes that a planned fault hits now, and return the actions that begin and end it.
 
-        `entry` has passed `check`, and `view` is the current state of the cluster.
+        `entry` has passed `check`. `view` has the cluster's `nodes` and those that are `down`. It also has a
+        dictionary `state`, which this kind of fault keeps for the whole run, and the `results` of its earlier
+        `Call`s. `random` follows from the run's seed.
 
         Raises:
             UnresolvedTargetError: the target is a leader, and there is none at the moment.

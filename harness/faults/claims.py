@@ -17,12 +17,12 @@ from splitbrain.systems.system import claims_service_with
 
 from ..backends.capabilities import OWN_FILES, can
 from .kinds.disk import SlowDisk
-from .kinds.network import Lossy, Slow
+from .kinds.network import Duplicate, Lossy, Reorder, Slow
 from .kinds.process import Blackout, CrashStop, Kill, PowerCut
 from .lookup import roles_exposed_to
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
@@ -42,6 +42,8 @@ MAX_USUAL_FAULTS = 3
 """How many of `USUAL_FAULTS` a default run has at most. Each then fits into ten seconds twice."""
 SECONDS_FOR_MORE = 20.0
 """A default run of at least this many seconds also gets a power cut, and one more fault at random."""
+ACCOMPANYING = (PowerCut.name, Lossy.name, Slow.name, SlowDisk.name, Duplicate.name, Reorder.name)
+"""The further faults that the scenes of such a run use, if the system tolerates them."""
 
 
 def implied_weather(system: type[System]) -> list[str]:
@@ -83,24 +85,30 @@ def _spare_nodes(system: type[System], members: Sequence[Member]) -> list[str]:
     return [name for name in mortal if claims_service_with(system, members, names - {name})]
 
 
-def default_faults(possible: Sequence[str], *, nodes: int, seconds: float, seed: int) -> list[str]:
-    """Choose the faults for a run whose user named none, among the `possible` ones.
+def default_faults(
+    possible: Mapping[str, Fault], *, nodes: int, seconds: float, seed: int
+) -> tuple[list[str], list[str]]:
+    """Choose the faults for a run whose user named none: those that it must have, and those that it may.
 
     The usual faults come first. A run that is long enough also gets a power cut of all nodes at once, since
-    nothing else shows that a replicated store doesn't sync. It gets one more fault at random too, so that
-    each is used with some seed.
+    nothing else shows that a replicated store doesn't sync, and all maintenance tasks. It gets one more fault
+    at random too, so that each is used with some seed. Its scenes may add those of `ACCOMPANYING`.
     """
     chosen = [name for name in USUAL_FAULTS if name in possible][:MAX_USUAL_FAULTS]
     if not chosen:
-        return list(possible)
+        return list(possible), []
     if CrashStop.name in possible:
         chosen.append(CrashStop.name)
-    if seconds >= SECONDS_FOR_MORE:
-        if PowerCut.name in possible:
-            chosen.append(Blackout.name if nodes > 1 else PowerCut.name)
-        if others := [name for name in possible if name not in chosen]:
-            chosen.append(Random(f"faults/{seed}").choice(others))
-    return chosen
+    if seconds < SECONDS_FOR_MORE:
+        return chosen, []
+    if PowerCut.name in possible:
+        chosen.append(Blackout.name if nodes > 1 else PowerCut.name)
+    chosen += [name for name, fault in possible.items() if fault.is_maintenance]
+    if others := [name for name in possible if name not in chosen]:
+        chosen.append(Random(f"faults/{seed}").choice(others))
+    return chosen, [
+        name for name in (*USUAL_FAULTS, *ACCOMPANYING) if name in possible and name not in chosen
+    ]
 
 
 def needs_of(fault: Fault, system: type[System]) -> set[str]:

@@ -35,9 +35,7 @@ A trigger on the disk, as `shrink` writes it, and the fields of its `when`:
 
 from __future__ import annotations
 
-from collections import Counter
 from enum import Enum, auto
-from itertools import cycle, zip_longest
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -46,18 +44,15 @@ from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
-from .. import parts
 from ..agent.disk.crash_points import ANY_POINT, IDLE_SECONDS
-from ..errors import check_limit
-from ..limits import FAULTS
 from .kinds.disk import DiskError
 from .kinds.process import Blackout, Kill, PowerCut
 from .occurrence import Occurrence, Phase
-from .plan import TOO_MANY_FAULTS, Plan, PlannedFault, Trigger
+from .plan import PlannedFault, Trigger
 from .targets import TRIGGERED, Cluster, read_aim, watched
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from .base import Fault
 
@@ -78,65 +73,21 @@ MIN_RUN_ON_FRACTION, RUN_ON_PERIOD, QUICK_RESTART_SECONDS = 0.6, 4, 0.5
 """After the first disk error of every four, a node runs on for at least this share of `for`, since what it
 has ignored may do harm only once it has written more. After the others it is restarted soon, to try more
 calls."""
-SERIES_GAP_SECONDS = 0.2
 
 
-def aim_at_crash_points(
-    plan: Plan, faults: Mapping[str, Fault], cluster: Cluster, *, may_mount: bool = False
-) -> Plan:
-    """Make a random plan's kills, power cuts and disk errors hit repeatedly, at a node's disk calls.
+def faults_at_crash_points(faults: Mapping[str, Fault], *, may_mount: bool) -> list[str]:
+    """Return the kills, power cuts and disk errors among a run's faults, if they can wait for disk calls.
 
-    That needs the faulty disk, which is not a server's usual file system. So a plan stays as it is, unless it
-    needs that disk anyway, or has maintenance and the disk can be had (`may_mount`). Where the other nodes
-    can serve meanwhile, every other kill and power cut stays one long outage, which tests availability and
-    catching up.
+    That needs the faulty disk, which is not a server's usual file system. So the run must need that disk
+    anyway, or have maintenance and be able to get the disk (`may_mount`).
     """
-    used = [faults[entry.fault] for entry in plan.faults]
-    names = dict.fromkeys(entry.fault for entry in plan.faults)
-    tasks = [name for name in names if faults[name].is_maintenance]
-    needs_disk = any(isinstance(fault, PowerCut) or {"disks", "full-disk"} & {*fault.asks} for fault in used)
-    if not needs_disk and not (tasks and may_mount):
-        return plan
-    turns: Counter[str] = Counter()
-    entries: list[PlannedFault] = []
-    aimed = set()
-    alone = set(_alone(plan.faults))
-    for entry, fault in zip(plan.faults, used, strict=True):
-        turns[entry.fault] += 1
-        always = len(cluster.members) == 1 or isinstance(fault, Blackout | DiskError)
-        wanted = isinstance(fault, Kill | PowerCut | DiskError) and (always or turns[entry.fault] % 2 == 0)
-        if wanted and entry.at is not None and entry.id in alone:
-            aimed.add(entry.id)
-        # Maintenance goes on during each series. After its first turn it leaves its time to that.
-        if not (entry.fault in tasks and turns[entry.fault] > 1 and entries[-1].id in aimed):
-            entries.append(entry)
-    next_task = cycle(tasks)
-    with_series = []
-    for entry, following in zip(entries, [*entries[1:], None], strict=True):
-        if entry.id not in aimed:
-            with_series.append(entry)
-            continue
-        until = plan.duration if following is None else entry.planned_end
-        if following is not None and (plan.paced or following.id in aimed):
-            until = max(until, following.instant - SERIES_GAP_SECONDS)
-        with_series.append(as_series(entry, faults[entry.fault], cluster, round(until, 3)))
-        if tasks:  # a server's rarest calls are those of its maintenance
-            task = next(next_task)
-            beside = PlannedFault(
-                f"{task}-during-{entry.id}", task, round(until - entry.instant, 3), entry.at
-            )
-            with_series.append(parts.throughout(beside, faults[task]))
-    check_limit(FAULTS, len(with_series), TOO_MANY_FAULTS)
-    return replace(plan, faults=tuple(with_series))
-
-
-def _alone(entries: Sequence[PlannedFault]) -> Iterator[str]:
-    """Yield the ids of the planned faults that overlap no other. `entries` must be sorted by time."""
-    busy_until = 0.0
-    for entry, following in zip_longest(entries, entries[1:]):
-        if busy_until <= entry.instant and (following is None or entry.planned_end <= following.instant):
-            yield entry.id
-        busy_until = max(busy_until, entry.planned_end)
+    kinds = faults.values()
+    needs_disk = any(isinstance(fault, PowerCut) or {"disks", "full-disk"} & {*fault.asks} for fault in kinds)
+    if not (needs_disk or (may_mount and any(fault.is_maintenance for fault in kinds))):
+        return []
+    # A power cut does all that a kill does, so it has the first turn.
+    order = (Blackout, PowerCut, DiskError, Kill)
+    return list(dict.fromkeys(name for kind in order for name in faults if isinstance(faults[name], kind)))
 
 
 def as_series(

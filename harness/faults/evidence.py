@@ -54,6 +54,8 @@ class Observation(NamedTuple):
     action: Action | Ask
     outcome: Mapping[str, Any]
     error: str | None = None
+    time: int | None = None
+    """When a step that begins or ends the fault was done."""
 
 
 Judge: TypeAlias = Callable[[Sequence[Observation]], bool | None]
@@ -346,6 +348,8 @@ def observation_to_json(observation: Observation) -> dict[str, Any]:
     """Return an observation's form in `faults.jsonl`."""
     line: dict[str, Any] = {"stage": observation.stage, **action_to_json(observation.action)}
     line["outcome"] = dict(observation.outcome)
+    if observation.time is not None:
+        line["time"] = observation.time
     if observation.error is not None:
         line["error"] = observation.error
     return line

@@ -9,8 +9,9 @@ from .. import parts
 from ..backends.capabilities import RUNNING_SYSTEM, can, is_adapter
 from ..errors import UsageError, meant
 from ..plugins import registry
-from .aimed import aimed, among
+from .aimed import among, steered
 from .kinds.process import Stop
+from .steering import read_steering
 from .targets import split_aim
 
 if TYPE_CHECKING:
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 def find_fault(system: type[System], name: str, *, beside: type | Path | None = None) -> registry.Plugin:
     """Look a fault up by name, among the system's own faults and then in the registry.
 
-    The name may restrict the fault to a role, as in `kill@worker`. `beside` is passed to `registry.find`.
+    The name may steer the fault, as in `kill@worker`. `beside` is passed to `registry.find`.
 
     Raises:
         UsageError: there is no such fault, or it can't be restricted like that.
@@ -32,8 +33,7 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
     plain, aim = split_aim(name)
     if "=" in plain.rpartition(":")[2]:
         raise UsageError(
-            f"{name!r} is not the name of a fault. To set a fault's parameters, write them in a fault plan, "
-            "and pass that with --plan."
+            f"{name!r} is not the name of a fault. Put a colon before each parameter, as in slow:delay=0.2."
         )
     adapters_faults = parts.faults_of_servers(system) if is_adapter(system) else {}
     if plain in adapters_faults:
@@ -45,13 +45,18 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
         )
     else:
         found = registry.find("faults", plain, beside=beside, others=adapters_faults)
-    if aim is not None:
-        return replace(found, reference=f"{found.reference}@{aim}", value=aimed(found.value, system, aim))
-    if plain in adapters_faults and found.value is not Stop:
-        return found
-    if len(roles := roles_exposed_to(system, plain, found.value)) < len(system.roles):
-        return replace(found, value=among(found.value, system, roles))
-    return found
+    value = found.value
+    is_own = plain in adapters_faults and value is not Stop
+    has_target = bool(read_steering(name).target)
+    if not (is_own or has_target) and len(roles := roles_exposed_to(system, plain, value)) < len(
+        system.roles
+    ):
+        value = among(value, system, roles)
+    if aim is None:
+        return replace(found, value=value)
+    return replace(
+        found, reference=found.reference + name.removeprefix(plain), value=steered(value, system, name)
+    )
 
 
 def roles_exposed_to(system: type[System], name: str, fault: type[Fault]) -> tuple[str, ...]:

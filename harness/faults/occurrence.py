@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import TYPE_CHECKING, Any
 
-from msgspec import Struct
+from msgspec import UNSET, Struct
+from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
@@ -168,9 +169,16 @@ class Occurrence:
             times = [self.watch.next_wake() if not self.watch.decided else 0]
         return min((time for time in times if time is not None), default=None)
 
+    def as_played(self) -> PlannedFault:
+        """Return the plan's entry that would repeat this fault, although something else has ended it."""
+        entry = replace(self.entry, until_served=UNSET)
+        if self.entry.until_served is UNSET or self.ended is None:
+            return entry
+        return replace(entry, lasts=self.ended / SECOND - entry.instant)
+
     def record(self) -> FaultRecord:
         """Return the fault's record so far. Of repeated observations of one thing, the last one counts."""
-        last = {repr((each.stage, each.action)): each for each in self.observations}
+        last = {repr((each.stage, each.action, each.time)): each for each in self.observations}
         return FaultRecord(
             id=self.entry.id,
             fault=self.entry.fault,

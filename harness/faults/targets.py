@@ -13,6 +13,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
 QUANTITIES = ("one", "minority", "majority", "all")
 CUT_OFF = "cut-off"
 TRIGGERED, OTHERS = "triggered", "others"
+_SETTINGS = re.compile(r"(?::\w+=[^:]*)*\Z")
 
 
 class UnresolvedTargetError(Exception):
@@ -98,12 +100,15 @@ class Aim(NamedTuple):
 
 
 def split_aim(fault: str) -> tuple[str, str | None]:
-    """Split a fault's name, such as `kill@worker`, into the fault and what it is aimed at.
+    """Split a fault's name into the fault and what steers it (`steering.py`), or None if nothing does.
 
-    A file's path may have an `@` too.
+    `kill@worker` gives `worker`, and `slow:delay=1` gives `:delay=1`. A file's path may have an `@` too.
     """
-    plain, at, aim = fault.rpartition("@")
-    return (plain, aim) if at and ":" not in aim else (fault, None)
+    settings = _SETTINGS.search(fault)
+    assert settings is not None
+    head = fault[: settings.start()]
+    plain, at, aim = head.rpartition("@")
+    return (plain, aim + settings[0]) if at and ":" not in aim else (head, settings[0] or None)
 
 
 def read_aim(word: str, cluster: Cluster) -> Aim | None:
@@ -210,6 +215,10 @@ class ClusterView:
     under_way: frozenset[str] = frozenset()
     cut_off: frozenset[str] = frozenset()
     dead: frozenset[str] = frozenset()
+    state: dict[str, Any] = field(default_factory=dict)
+    """What a kind of fault wants to remember from one occurrence to the next."""
+    results: Sequence[Any] = ()
+    """What the adapter's methods have returned to this kind of fault so far."""
 
     @property
     def nodes(self) -> tuple[str, ...]:

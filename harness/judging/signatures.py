@@ -185,6 +185,8 @@ def _shape(evidence: Mapping[str, Any]) -> str:
     wrong answer, they say what the blamed operation did, and then name any function other than reads and
     writes: "get nothing incr", say.
     """
+    if "pattern" in evidence:  # a forbidden line in a log
+        return str(evidence["pattern"])
     if "errors" in evidence:
         error = str(evidence.get("commonest_error", evidence["errors"])).partition("\n")[0]
         return " ".join([*evidence.get("refused", ()), *WORD.findall(error[:ERROR_CHARACTERS])[:ERROR_WORDS]])

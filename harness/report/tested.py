@@ -18,7 +18,7 @@ from ..support.documents import Json, typed
 from .text import GAP, plural, printable, wrap
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from ..store.stored_verdict import StoredVerdict
 
@@ -26,6 +26,7 @@ FEW_WRITES = 0.5
 """A pass says so if less than this share of the writes came in time for a fault to lose them."""
 MAX_FAULTS_LISTED = 100
 EXAMPLES_OF_VALUES = 2
+PAIRS_SHOWN = 3
 RECENT_RUNS = 20
 
 
@@ -54,11 +55,35 @@ def not_tested_in_words(not_tested: NotTested | Json) -> str:
     for fault, roles in not_tested.roles.items():
         by_roles[listed(roles, "or")].append(fault)
     clauses += [f"{listed(names, 'or')} of a node with the role {roles}" for roles, names in by_roles.items()]
+    clauses += _clauses_on_scenes(not_tested)
     if values := not_tested.values:
         examples = f"such as {listed(values[:EXAMPLES_OF_VALUES])}"
         advice = " (to send them, list them in your system's `takes` setting)" * not_tested.can_add_values
         clauses.append(f"unusual values, {examples}{advice}")
     return printable(f"Not tested: {'; '.join(clauses)}.") if clauses else ""
+
+
+def _clauses_on_scenes(not_tested: NotTested) -> Iterator[str]:
+    if pairs := [f"{_name(one)} with {_name(other)}" for one, other in not_tested.pairs]:
+        more = [plural(len(pairs) - PAIRS_SHOWN, "more pair")] * (len(pairs) > PAIRS_SHOWN)
+        yield f"{listed([*pairs[:PAIRS_SHOWN], *more])} at the same time"
+    if scenes := not_tested.scenes:
+        quoted = listed([f'"{scene}"' for scene in scenes])
+        which = "the scenes" if len(scenes) > 1 else "the scene"
+        yield f"{which} {quoted}, for which --time-limit {not_tested.time_limit} would do"
+    for scene in not_tested.triggers:
+        yield f'a fault of the scene "{scene}", whose moment never came'
+
+
+def _name(fault: str) -> str:
+    return fault.rpartition(":")[2]
+
+
+def longest_partition_in_words(faults: Sequence[StoredFault]) -> str:
+    """Say how long the longest partition lasted, since a node may go wrong only once it has given up."""
+    cuts = (fault for fault in faults if fault.fault == "partition" and fault.took_effect)
+    longest = max((cut.ended - cut.began for cut in cuts if cut.ended is not None), default=None)
+    return "" if longest is None else f"The longest partition lasted {longest:.1f} s."
 
 
 def without_known_values(verdict: StoredVerdict) -> StoredVerdict:

@@ -54,7 +54,8 @@ def clients_of(
         return Clients(script(spec.operations, spec.concurrency), watch)
     operations = paced_operations(spec, workload)
     is_real = not is_simulated(spec.on)
-    if is_real and not spec.plan.trials:
+    # A simulated search has thousands of cases, in which chance asks the nodes that are cut off.
+    if (is_real and not spec.plan.trials) or any(fault.scene for fault in spec.plan.faults):
         operations = with_cut_off_reads(operations, spec, resolved, workload, status)
     # A quick server, or a low rate, would seldom let two operations overlap.
     if is_real or spec.mix.sparse:

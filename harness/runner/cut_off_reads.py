@@ -277,7 +277,7 @@ def with_cut_off_reads(
     workload: Workload,
     status: Callable[[], PlanStatus],
 ) -> Liftable:
-    """Wrap a real run's generator, so that nodes which are cut off are asked for what was just written.
+    """Wrap a run's generator, so that nodes which are cut off are asked for what was just written.
 
     The generator is returned unchanged unless its workload is built in, and `KEYED` or `TRANSACTIONAL`.
     """

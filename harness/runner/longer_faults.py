@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from .pacing import delayed
+from ..faults.plan import delayed
 
 if TYPE_CHECKING:
     from collections.abc import Collection

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from pathlib import Path
+from random import Random
 from typing import TYPE_CHECKING, Any
 
 from msgspec import UNSET
@@ -14,16 +15,20 @@ from splitbrain.systems.system import Bug, System, find_bug
 from ..backends.capabilities import (
     OWN_CLIENT,
     OWN_FILES,
+    STEPS,
     can,
 )
 from ..errors import UsageError
-from ..faults.base import Fault, check_usable
+from ..faults.base import Fault, check_usable, not_tolerated
 from ..faults.claims import default_faults, implied_weather, needs_of
-from ..faults.crash_points import aim_at_crash_points
+from ..faults.crash_points import faults_at_crash_points
+from ..faults.kinds.partition import Partition
 from ..faults.lookup import find_fault, roles_to_hit
 from ..faults.plan import Plan, read_plan, validate_plan
 from ..faults.random_plan import draw_plan
-from ..faults.slots import SLACK_GAP
+from ..faults.rooms import rooms_of
+from ..faults.scenes.planner import Abilities, Planner
+from ..faults.steering import Timing, read_steering
 from ..faults.targets import Cluster, split_aim
 from ..judging.rules.facts import claims_to_serve
 from ..plugins import registry
@@ -35,7 +40,7 @@ from ..support.server_settings import UPGRADE_TO
 from .deployment import may_mount
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from ..spec.options import RunOptions
     from ..spec.run_spec import RunSpec
@@ -85,8 +90,8 @@ def _has_bug(system: str, name: str) -> bool:
 
 def _default_faults(
     system: type[System], spec: RunSpec, seconds: float, lacks: Collection[str]
-) -> dict[str, Fault]:
-    """Choose the faults for a run in which the user has named none, and return them by name or reference."""
+) -> tuple[dict[str, Fault], dict[str, Fault]]:
+    """Choose the faults for a run in which the user has named none: those that it must have, and may have."""
     nodes = len(spec.members)
 
     def possible(names: Sequence[str]) -> dict[str, Fault]:
@@ -98,9 +103,10 @@ def _default_faults(
         }
 
     if "faults" in system.defaults:
-        return possible(system.defaults["faults"])
+        return possible(system.defaults["faults"]), {}
     claimed = possible([*system.tolerated(), *implied_weather(system)])
-    return possible(default_faults(list(claimed), nodes=nodes, seconds=seconds, seed=spec.seed))
+    required, optional = default_faults(claimed, nodes=nodes, seconds=seconds, seed=spec.seed)
+    return possible(required), possible(optional)
 
 
 def implied_faults(settings: Mapping[str, Any]) -> tuple[str, ...]:
@@ -148,45 +154,61 @@ def choose_plan(
             _check_fits(plan, bugs[0], spec)
         return plan if options.time_limit is None else replace(plan, duration=options.time_limit)
     if options.faults is None:
-        faults = _default_faults(system, spec, time_limit, lacks)
+        faults, optional = _default_faults(system, spec, time_limit, lacks)
     else:
-        faults = _named(system, options.faults)
+        faults, optional = _named(system, options.faults), {}
     faults |= _named(system, implied_faults(spec.settings))
     if not faults:
         return Plan(seed=spec.seed, duration=time_limit, recovery=0.0)
     check_all_usable(faults, spec.on, system)
-    cluster = Cluster(spec.members_of(system), tuple(system.leaders))
-    recovery = system.recovery if options.fault_interval is None else options.fault_interval - SLACK_GAP
+    planner = planner_for(system, spec, faults | optional, Random(f"plan/{spec.seed}"))
+    planner.timings = _timings(planner.faults, options.fault_interval)
+    ends_under_faults = system.defaults.get("end_under_faults")
     with blaming_faults(faults):
-        plan = draw_plan(
-            faults,
-            cluster,
-            duration=time_limit,
-            recovery=recovery,
-            seed=spec.seed,
-            serves=system.serves,
-            clock_bound=system.clock_bound,
-            roles=roles_to_hit(system),
-            paced=can(system, OWN_CLIENT)
-            and claims_to_serve(system)
-            and not system.defaults.get("end_under_faults"),
-        )
+        is_paced = claims_to_serve(system) and not ends_under_faults
+        plan = draw_plan(planner, duration=time_limit, seed=spec.seed, paced=is_paced, optional=optional)
     if options.faults is None and "faults" not in system.defaults:
-        plan = replace(
-            plan, unclaimed=tuple(name for name in implied_weather(system) if name in faults) or UNSET
-        )
-    by_plain_name = {split_aim(name)[0]: fault for name, fault in faults.items()}
-    aimed = plan
-    if can(system, OWN_FILES):
-        aimed = aim_at_crash_points(plan, by_plain_name, cluster, may_mount=may_mount(system, spec))
-    if system.defaults.get("end_under_faults"):
-        # Operations after the last fault could repair what only a retry should.
-        others = aimed.faults[:-1]
-        last = plan.faults[-1]
-        return replace(
-            plan, recovery=0.0, faults=(*others, replace(last, lasts=round(time_limit - last.instant, 3)))
-        )
-    return replace(aimed, recovery=system.recovery + SLACK_GAP)
+        unclaimed = plan.fault_names & {*optional, *implied_weather(system)}
+        plan = replace(plan, unclaimed=tuple(sorted(unclaimed)) or UNSET)
+    return _ending_under_a_fault(plan) if ends_under_faults else plan
+
+
+def planner_for(system: type[System], spec: RunSpec, faults: Mapping[str, Fault], random: Random) -> Planner:
+    """Return what the scenes of a run are drawn from. Only roles that tolerate some fault are hit."""
+    cluster = Cluster(spec.members_of(system), tuple(system.leaders))
+    rooms = rooms_of(cluster, system.serves, system.clock_bound)
+    roles = roles_to_hit(system)
+    rooms = [room for room in rooms if not (roles and room.aim) or room.aim in roles] or rooms
+    # A run has few occurrences of each fault, so consecutive seeds begin with consecutive roles.
+    first = spec.seed % len(rooms)
+    has_disks = can(system, OWN_FILES)
+    abilities = Abilities(
+        are_servers=can(system, OWN_CLIENT),
+        report_effects=can(system, STEPS),
+        hold_messages=_possible(Partition(hold=True), system, spec.on, len(spec.members)),
+        at_crash_points=faults_at_crash_points(faults, may_mount=may_mount(system, spec))
+        if has_disks
+        else (),
+        untolerated=not_tolerated(system, faults),
+    )
+    return Planner(faults, [*rooms[first:], *rooms[:first]], system.recovery, random, abilities)
+
+
+def _timings(names: Iterable[str], interval: float | None) -> dict[str, Timing]:
+    """Return for how long each fault is on and off, if its name or `--fault-interval` says so."""
+    own = {name: read_steering(name).timing for name in names}
+    timings = {name: Timing(on or interval, off or interval) for name, (on, off) in own.items()}
+    return {name: timing for name, timing in timings.items() if any(timing)}
+
+
+def _ending_under_a_fault(plan: Plan) -> Plan:
+    """Let a plan's last fault stay on to its end. Later operations could repair what only a retry should."""
+    *others, last = plan.faults
+    if last.when is None:
+        last = replace(last, lasts=round(plan.duration - last.instant, 3), until_served=UNSET)
+    elif last.when.until is not UNSET:
+        last = replace(last, when=replace(last.when, until=plan.duration))
+    return replace(plan, recovery=0.0, faults=(*others, last))
 
 
 def _check_fits(plan: Plan, bug: Bug, spec: RunSpec) -> None:

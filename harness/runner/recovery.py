@@ -57,7 +57,8 @@ class Recovery:
         if plan.faults and not (plan.recovery or self._run.spec.patience):
             return  # a plan without a recovery phase wants no operation after its faults
         # A final read may ask a replica for all that was written, and nobody sees when that has caught up.
-        may_hurry = plan.paced and not (has_final_read and len(self._run.spec.members) > 1)
+        has_replicas_to_read = has_final_read and len(self._run.spec.members) > 1
+        may_hurry = plan.paced and self._run.has_servers and not has_replicas_to_read
         pause_ends = began if may_hurry else began + round(plan.recovery * SECOND)
         if (control := self._run.facts().control) and control.limiter:
             pause_ends = max(pause_ends, began + control.limiter.time_to_tell + self._run.facts().recovery)

@@ -13,9 +13,9 @@ from splitbrain.systems.contract import SECOND
 from ..backends.capabilities import is_adapter
 from ..faults.nemesis import AddFault, EndFault
 from ..faults.occurrence import ACTIVE, Phase
+from ..faults.plan import delayed
 from ..spec.run_spec import ScriptedOperation
 from .interpreter import NEMESIS
-from .pacing import delayed
 from .scenario_clients import ScenarioClients
 from .script import finds_the_leader, script
 

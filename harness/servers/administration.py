@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from concurrent.futures import Future
+from inspect import signature
+from random import Random
 from threading import Event, Thread
+from time import monotonic_ns
 from typing import TYPE_CHECKING, Any
 
 from .member_changes import MemberChanges
@@ -23,11 +27,13 @@ Other faults may have been in its way.
 
 
 class Administrator:
-    """Carries out the actions `Maintain` and `ChangeMembers`. `served` are the nodes that clients use."""
+    """Carries out the actions `Call`, `Maintain` and `ChangeMembers`. Clients use the nodes `served`."""
 
     def __init__(
-        self, adapter: Servers, nodes: Mapping[str, ServerNode], served: Sequence[ServerNode]
+        self, adapter: Servers, nodes: Mapping[str, ServerNode], served: Sequence[ServerNode], seed: int
     ) -> None:
+        self._seed = seed
+        self._calls: Counter[str] = Counter()
         self.operator = Operator(adapter, nodes)
         self._adapter = adapter
         self._members = MemberChanges(self.operator, served)
@@ -50,6 +56,10 @@ class Administrator:
             return self._call_hook(node)
         if order["action"] == "ChangeMembers":
             return self._members.perform(order["step"], node, order["within"], order["through"])
+        if order["action"] == "Call":
+            is_late = timer(GRACE_SECONDS)
+            made = self._call(order["method"], lambda _: node, lambda _: is_late(), *order["arguments"])
+            return {**made, "successes": 1, "calls": [_timed(made)]}
         if order["stop"]:
             stop, outcome = self._tasks.pop((order["fault"], node.name))
             stop.set()
@@ -57,6 +67,22 @@ class Administrator:
         task = self._tasks[order["fault"], node.name] = (Event(), Future())
         Thread(target=self._maintain, args=(order, node, *task), daemon=True).start()
         return {}
+
+    def _call(
+        self,
+        method: str,
+        choose: Callable[[int], ServerNode],
+        gives_up: Callable[[BaseException], bool],
+        *arguments: Any,
+    ) -> dict[str, Any]:
+        """Call a method until it succeeds, with a source of randomness if it asks for one."""
+        function = getattr(self._adapter, method, None)
+        if not callable(function):
+            raise NotDoneError(f"The adapter of {self._adapter.name} has no method {method}.")
+        self._calls[method] += 1
+        random = Random(f"{self._seed}/{method}/{self._calls[method]}")
+        wanted = random if "random" in signature(function).parameters else None
+        return self.operator.repeat(method, choose, gives_up, *arguments, random=wanted)
 
     def _call_hook(self, node: ServerNode) -> dict[str, Any]:
         system = type(self._adapter)
@@ -79,6 +105,7 @@ class Administrator:
         operator = self.operator
         grace = min(2 * self._adapter.recovery, GRACE_SECONDS)
         successes: list[dict[str, Any]] = []
+        last: dict[str, Any] = {}
         is_late: Callable[[], bool] | None = None
 
         def choose(_attempt: int) -> ServerNode:
@@ -96,10 +123,15 @@ class Administrator:
 
         try:
             while not successes or (every is not None and not stop.wait(every)):
-                successes.append(operator.repeat(task.method, choose, gives_up))
+                last = self._call(task.method, choose, gives_up)
+                successes.append(_timed(last))
                 self._succeeded.add(fault)
         except NotDoneError as error:
             if fault not in self._succeeded:
                 outcome.set_exception(error)
                 return
-        outcome.set_result({**(successes[-1] if successes else {}), "successes": len(successes)})
+        outcome.set_result({**last, "successes": len(successes), "calls": successes})
+
+
+def _timed(evidence: Mapping[str, Any]) -> dict[str, Any]:
+    return {"time": monotonic_ns(), **evidence}

@@ -66,6 +66,13 @@ DEFAULTS = (
 )
 
 
+def _are_patterns(value: object) -> bool:
+    try:
+        return isinstance(value, list | tuple) and all(not re.search(pattern, "") for pattern in value)
+    except (re.error, TypeError):
+        return False
+
+
 def _are_texts(value: Any) -> bool:
     return isinstance(value, list | tuple | set | frozenset) and all(isinstance(text, str) for text in value)
 
@@ -92,6 +99,7 @@ FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
         "a tuple of numbers of servers, such as (5,)",
         lambda value: isinstance(value, list | tuple) and all(type(n) is int and n > 0 for n in value),
     ),
+    "forbidden_in_logs": ('a tuple of regular expressions, such as ("panic:",)', _are_patterns),
     "restart": ('True, False or "on-failure"', lambda value: value in (True, False, "on-failure")),
     "one_leader_per_term": ("True or False", lambda value: value is None or isinstance(value, bool)),
     "once": ("True or False", lambda value: isinstance(value, bool)),

@@ -62,6 +62,7 @@ class Deployment:
     clients_per_node: int = 1
     operations: int = 0
     """About how many operations the run sends."""
+    seed: int = 0
 
     def adapter(self, system: type[Servers]) -> Servers:
         """Return an instance that knows the run's workload and settings."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import time
 from enum import StrEnum, auto
+from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
@@ -18,6 +19,7 @@ from .sessions import PROGRAMMING_ERRORS, Caller, Session
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
+    from random import Random
 
     from .adapter import ServerNode, Servers
 
@@ -75,6 +77,7 @@ class Operator:
         gives_up: Callable[[BaseException], bool],
         *arguments: Any,
         timeout: float | None = None,
+        random: Random | None = None,
     ) -> dict[str, Any]:
         """Call a method on the node that `choose` gives for each attempt, and return the evidence.
 
@@ -86,7 +89,7 @@ class Operator:
         for attempt in count():
             node = choose(attempt)
             try:
-                result = self._call(method, node, timeout, *arguments)
+                result = self._call(method, node, timeout, random, *arguments)
             except PROGRAMMING_ERRORS as error:
                 raise NotDoneError(blame(type(self.adapter), method, error)) from error
             except BaseException as error:  # also CancelledError, as in an operation
@@ -101,11 +104,14 @@ class Operator:
                 break
         return {"on": node.name, "attempts": attempt + 1, "result": _as_evidence(result)}
 
-    def _call(self, method: str, node: ServerNode, timeout: float, *arguments: Any) -> Any:
+    def _call(
+        self, method: str, node: ServerNode, timeout: float, random: Random | None, *arguments: Any
+    ) -> Any:
+        function = getattr(self.adapter, method)
         call = Caller(timeout)
         session = Session(self.adapter, node, call, timeout)
         try:
-            result = call(getattr(self.adapter, method), session.db(), *arguments)
+            result = call(partial(function, random=random) if random else function, session.db(), *arguments)
         finally:
             session.disconnect()
             call.close()

@@ -200,20 +200,31 @@ def fault(method: Any = None, /, *, role: str = "", stopped: bool = False, damag
         raise ValueError('write @fault or @fault(role="NAME")')
 
     def mark(function: Any) -> Any:
-        def undo(other: Any) -> Any:
-            other.splitbrain_undoes = function.__name__
-            return other
-
         function.splitbrain_fault = (role, stopped, damages)
-        function.undo = undo
-        return function
+        return with_undo(function)
 
     return mark if method is None else mark(method)
 
 
+def with_undo(function: Any) -> Any:
+    """Give the method of a fault the decorator `undo`, which marks the method that ends the fault."""
+
+    def undo(other: Any) -> Any:
+        other.splitbrain_undoes = function.__name__
+        return other
+
+    function.undo = undo
+    return function
+
+
+def undoing(system: type) -> dict[str, str]:
+    """Return the name of the method that ends a fault, by that of the method which begins it."""
+    return {begin: end for end, begin in marked(system, "splitbrain_undoes").items()}
+
+
 def command_faults(system: type[Servers]) -> dict[str, CommandFault]:
     """Return the faults that `@fault` declared, by name."""
-    ends = {begin: end for end, begin in marked(system, "splitbrain_undoes").items()}
+    ends = undoing(system)
     return {
         name.replace("_", "-"): CommandFault(name, ends.get(name), summary_of(system, name), *options)
         for name, options in marked(system, "splitbrain_fault").items()

@@ -21,7 +21,7 @@ from ..support.python import PYTHON, other_python
 from ..verdict import Verdict, conclude
 from .check_case import Assessment, assess
 from .compatibility import compare, effects_of
-from .edits import with_faults, without_chases
+from .edits import as_played, with_faults
 from .programs import with_hash_seed
 from .recorded_scenario import scenario_of
 from .replay_file import Expectation, Replay
@@ -106,10 +106,12 @@ def recorded(case: RunSpec, title: str = "") -> tuple[Replay, SimulatedOutcome]:
     case = with_hash_seed(case, resolved.system)
     check_case(case, resolved)
     outcome = simulate(case, resolved, trace=True)
-    if outcome.strikes:  # a search near the run has to vary them, and changed code must meet the same ones
-        case = without_chases(case, outcome)
-        outcome = simulate(case, resolved, trace=True)
     assessment = assess(resolved, outcome)
+    # A search near the run has to vary the times of its faults, and changed code must meet the same ones.
+    if (played := as_played(case, outcome)) != case:
+        again = simulate(played, resolved, trace=True)
+        if (reassessed := assess(resolved, again)).kinds[:1] == assessment.kinds[:1]:
+            case, outcome, assessment = played, again, reassessed
     assert outcome.trace is not None
     summary = next((violation.summary for violation in assessment.violations), NOTHING)
     failed = tuple(check.checker for check in assessment.checks if check.valid is False)

@@ -205,6 +205,13 @@ class NotTested(Document, frozen=True, kw_only=True):
     workloads: tuple[str, ...] = ()
     faults: tuple[str, ...] = ()
     roles: dict[str, tuple[str, ...]] = {}
+    pairs: tuple[tuple[str, str], ...] = ()
+    """The kinds of fault that were used, but were never on together."""
+    scenes: tuple[str, ...] = ()
+    """The scenes for which the time was too short. A `time_limit` of so many seconds would do."""
+    time_limit: int = 0
+    triggers: tuple[str, ...] = ()
+    """The scenes in which a fault waited in vain for its moment."""
     checks: tuple[str, ...] = ()
     """A clause for each check that was off, which also says how to turn it on."""
     values: tuple[str, ...] = ()

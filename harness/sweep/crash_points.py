@@ -35,6 +35,7 @@ from ..faults.crash_points import DOWN_SECONDS, FAILING_SECONDS
 from ..faults.kinds.disk import DiskError
 from ..faults.kinds.process import Blackout, Kill, PowerCut
 from ..faults.plan import Plan, PlannedFault, Trigger
+from ..faults.steering import read_steering
 from ..faults.targets import TRIGGERED, split_aim
 from ..judging.remarks.disk_faults import describe_point, point_of
 from ..servers.faults.administration import throughout
@@ -220,7 +221,7 @@ class DiskSteps(Steps):
                     if call not in FAILING_CALLS or phase == "after" or in_recovery:
                         continue
                     conditions["failing"] = True
-                when = Trigger(point.effect, conditions, node=split_aim(name)[1] or "any")
+                when = Trigger(point.effect, conditions, node=read_steering(name).target or "any")
                 how = Crash(name, when, task, min(period, WATCH_SECONDS))
                 yield Experiment(group=group, step=step, fault=name, how=how)
 
@@ -292,7 +293,8 @@ class DiskSteps(Steps):
         )
 
     def _control(self, fault: str, lasts: float) -> Plan:
-        name, role = split_aim(fault)
+        name = split_aim(fault)[0]
+        role = read_steering(fault).target or None
         period = lasts + LEAD_SECONDS
         target = role and f"one of {role}"
         strikes = tuple(

@@ -7,13 +7,14 @@ import pytest
 from splitbrain.backends.base import Arm, Release, Restart
 from splitbrain.backends.events import Triggered
 from splitbrain.errors import UsageError
-from splitbrain.faults.crash_points import Series, aim_at_crash_points, as_series
+from splitbrain.faults.crash_points import Series, as_series, faults_at_crash_points
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, validate_plan
-from splitbrain.faults.random_plan import draw_plan
+from splitbrain.faults.scenes.planner import Abilities
 from splitbrain.faults.targets import Cluster
 from splitbrain.plugins.registry import find
 from splitbrain.systems.node import Node
 from splitbrain.systems.topology import Role, members_of
+from tests.faults.test_random_plan import draw
 
 
 def cluster_of(size):
@@ -22,20 +23,21 @@ def cluster_of(size):
 
 def drawn(size, *names):
     faults = {name: find("faults", name).value() for name in names}
-    plan = draw_plan(faults, cluster_of(size), duration=60, recovery=2, seed=1)
-    plan = aim_at_crash_points(plan, faults, cluster_of(size))
+    abilities = Abilities(at_crash_points=faults_at_crash_points(faults, may_mount=False))
+    plan = draw(faults, there=cluster_of(size), duration=60, recovery=2, abilities=abilities)
     validate_plan(plan, faults, cluster_of(size))
     return plan
 
 
 def test_on_a_single_node_strikes_go_on_for_the_whole_run():
     plan = drawn(1, "power-cut", "kill", "disk-error")
-    assert sum(each.when.until - each.when.after for each in plan.faults) > 50
+    assert sum(each.when.until - each.when.after for each in plan.faults) > 48
 
 
-def test_in_a_cluster_every_other_power_cut_stays_a_long_outage():
+def test_in_a_cluster_some_power_cuts_stay_long_outages():
     cuts = [each for each in drawn(3, "power-cut", "pause").faults if each.fault == "power-cut"]
-    assert [each.when is None for each in cuts[:4]] == [True, False, True, False]
+    assert any(each.when and each.when.on_disk for each in cuts)
+    assert any(each.when is None and each.lasts >= 1 for each in cuts)
 
 
 def test_kills_stay_blind_where_no_disk_is_mounted():

@@ -3,11 +3,11 @@ import pytest
 from splitbrain.backends.base import Arm, Disarm, Kill, Pause, Probe, Release, Restart, Resume, SetLinks
 from splitbrain.faults.nemesis import EndAll
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, validate_plan
-from splitbrain.faults.random_plan import draw_plan
 from splitbrain.faults.targets import Cluster
 from splitbrain.plugins.registry import find
 from splitbrain.systems.node import Node
 from splitbrain.systems.topology import Role, members_of
+from tests.faults.test_random_plan import draw
 
 SECOND = 1_000_000_000
 
@@ -467,7 +467,7 @@ def test_a_fault_in_a_file_of_ones_own_runs_like_ours(stage, tmp_path):
     reference = f"{tmp_path / 'mine.py'}:Throttle"
     throttle = find("faults", reference).value()
     two = Cluster(members_of({"server": Role(Node, 2)}, {}), ())
-    drawn = draw_plan({reference: throttle}, two, duration=20.0, recovery=3.0, seed=1)
+    drawn = draw({reference: throttle}, there=two)
     validate_plan(drawn, {reference: throttle}, two)
     scene = stage(drawn, 2, {reference: throttle}).run(20).heal()
     assert len(scene.nemesis.status.records) == len(scene.did(SetLinks)) >= 2

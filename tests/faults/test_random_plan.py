@@ -1,20 +1,26 @@
 import math
 from collections import Counter
 from itertools import pairwise
+from random import Random
 from statistics import median
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from msgspec import UNSET
 
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, validate_plan
 from splitbrain.faults.random_plan import draw_plan
-from splitbrain.faults.slots import QUIET_START_SECONDS, SHORT_GAP, SHORT_WINDOW, STAGGER_SECONDS
+from splitbrain.faults.rooms import rooms_of
+from splitbrain.faults.scenes.planner import Abilities, Planner
+from splitbrain.faults.scenes.scene import QUIET_START_SECONDS
 from splitbrain.faults.targets import Cluster
 from splitbrain.judging.rules.timeline import timeline_of
 from splitbrain.plugins.registry import find
 from splitbrain.plugins.registry import names as registered
+from splitbrain.servers.adapter import MaintenanceTask
+from splitbrain.servers.faults.administration import maintenance_fault
 from splitbrain.support.typed_json import from_json, to_json
 from splitbrain.systems.node import Node
 from splitbrain.systems.raft import RaftSystem
@@ -29,6 +35,8 @@ LEFT_OUT = ("move-shards", "crash-stop")
 EVERY = {name: find("faults", name).value() for name in registered("faults") if name not in LEFT_OUT}
 USUAL = [EVERY[name] for name in ("partition", "kill", "pause")]
 
+SERVERS = Abilities(are_servers=True)
+
 chosen_faults = st.lists(st.sampled_from(sorted(EVERY)), min_size=1, max_size=5, unique=True).map(
     lambda names: [EVERY[name] for name in names]
 )
@@ -38,41 +46,38 @@ def cluster(size=5):
     return Cluster(members_of({"server": Role(Node, size)}, {}), ("leader",))
 
 
-def draw(faults=USUAL, size=5, seed=1, duration=20.0, recovery=3.0, **more):
-    return draw_plan(faults, cluster(size), duration=duration, recovery=recovery, seed=seed, **more)
+def draw(faults=USUAL, size=5, seed=1, duration=20.0, recovery=3.0, *, there=None, **more):
+    named = faults if isinstance(faults, dict) else {fault.name: fault for fault in faults}
+    rooms = rooms_of(there or cluster(size), more.pop("serves", System.serves), more.pop("clock_bound", 0.0))
+    planner = Planner(named, rooms, recovery, Random(seed), more.pop("abilities", Abilities()))
+    return draw_plan(planner, duration=duration, seed=seed, **more)
 
 
-def slots(plan):
-    """Join windows that overlap: (start, end, entries)."""
-    joined = []
+def scenes(plan):
+    """Return the entries of each scene, by its number and name."""
+    found = {}
     for entry in plan.faults:
-        end = entry.at + entry.lasts
-        if joined and entry.at < joined[-1][1]:
-            start, last, entries = joined[-1]
-            joined[-1] = (start, max(last, end), [*entries, entry])
-        else:
-            joined.append((entry.at, end, [entry]))
-    return joined
+        found.setdefault(entry.scene, []).append(entry)
+    return found
+
+
+def names(plan):
+    return [name for _, name in scenes(plan)]
 
 
 @pytest.mark.slow
-@given(chosen_faults, st.integers(2, 9), st.integers(0, 10**6), st.floats(40, 300), st.floats(0.5, 5))
+@given(chosen_faults, st.integers(2, 9), st.integers(0, 10**6), st.floats(15, 300), st.floats(0.5, 20))
 @settings(max_examples=150, deadline=None)
-def test_every_plan_places_each_fault_twice_with_quiet_between_and_ends_in_time(
+def test_every_plan_is_sure_to_have_each_fault_with_quiet_between_its_scenes_and_ends_in_time(
     faults, size, seed, duration, recovery
 ):
     plan = draw(faults, size, seed, duration, recovery)
-    counts = Counter(entry.fault for entry in plan.faults)
-    assert set(counts) == {fault.name for fault in faults}
-    assert min(counts.values()) >= 2
-    assert max(counts.values()) - min(counts.values()) == 0
-    assert plan.faults[0].at >= QUIET_START_SECONDS
-    assert all(entry.at + entry.lasts <= duration for entry in plan.faults)
-    assert all(entry.lasts >= SHORT_WINDOW for entry in plan.faults)
-    rows = slots(plan)
-    assert all(later[0] - earlier[1] >= SHORT_GAP - 0.01 for earlier, later in pairwise(rows))
-    assert all(len(entries) <= 2 for _, _, entries in rows)
-    assert len({entry.id for entry in plan.faults}) == len(plan.faults)
+    assert {entry.fault for entry in plan.faults if entry.at is not None} == {fault.name for fault in faults}
+    assert plan.faults[0].instant >= QUIET_START_SECONDS
+    assert plan.duration == pytest.approx(duration, abs=0.02)
+    assert all(entry.planned_end <= plan.duration + 0.01 for entry in plan.faults)
+    for earlier, later in pairwise(scenes(plan).values()):
+        assert later[0].instant - max(entry.planned_end for entry in earlier) >= 0.29
     assert plan.recovery > recovery
 
 
@@ -96,39 +101,39 @@ def test_seeds_draw_different_plans():
     assert len({str(draw(seed=seed)) for seed in range(30)}) == 30
 
 
-@pytest.mark.costly
-@given(st.integers(3, 9), st.integers(0, 10**6), st.sampled_from([System.serves, bool]))
-@settings(max_examples=100, deadline=None)
-def test_the_first_occurrence_of_each_fault_leaves_the_system_what_it_needs(size, seed, needs):
-    spare = (size - 1) // 2 if needs is System.serves else size - 1
-    plan = draw(USUAL, size, seed, 60.0, serves=lambda up: needs(up if needs is System.serves else up.names))
-    cost = {"leader": 1, None: 1, "one": 1, "minority": (size - 1) // 2}
-    shape_cost = {"leader-alone": 1, "one-node": 1, "halves": (size - 1) // 2}
-    seen = set()
-    for _, _, entries in slots(plan):
-        first = [entry for entry in entries if entry.fault not in seen]
-        seen.update(entry.fault for entry in entries)
-        if len(first) == len(entries):
-            assert spare >= sum(
-                shape_cost[entry.parameters["shape"]] if entry.fault == "partition" else cost[entry.target]
-                for entry in entries
-            )
+@pytest.mark.parametrize(
+    ("recovery", "lasts", "more"), [(2, 6, UNSET), (8, 7.5, 1), (15, 7.5, 8), (35, 7.5, 28)]
+)
+def test_a_server_is_first_cut_off_until_it_gives_up_and_then_until_the_others_serve(recovery, lasts, more):
+    for seed in range(10):
+        first, *_ = draw(size=3, seed=seed, duration=30, recovery=recovery, abilities=SERVERS).faults
+        assert (first.parameters, first.lasts, first.until_served) == ({"shape": "leader-alone"}, lasts, more)
 
 
-def test_twenty_seconds_of_the_usual_faults_can_hold_the_system_to_its_claim():
-    for seed in range(200):
-        plan = draw(seed=seed)
-        assert Counter(entry.fault for entry in plan.faults) == {"partition": 2, "kill": 2, "pause": 2}
-        rows = slots(plan)
-        assert any(len(entries) == 2 for _, _, entries in rows)
-        assert any(later[0] - earlier[1] > 3.5 for earlier, later in pairwise(rows))
-        long_enough = {
-            entry.fault
-            for start, end, entries in rows
-            if end - start - 2 * STAGGER_SECONDS > 3.0
-            for entry in entries
-        }
-        assert long_enough == {"partition", "kill", "pause"}
+def test_maintenance_begins_before_the_long_cut_and_ends_after_it():
+    task = maintenance_fault("compact", MaintenanceTask("compact", "", on_leader=False), "")()
+    compact, cut = scenes(draw([*USUAL, task], size=3, duration=30))[1, "long cut"]
+    assert (compact.target, cut.fault) == ("all", "partition")
+    assert compact.instant < cut.instant < cut.planned_end < compact.planned_end
+
+
+def test_a_run_plays_the_scenes_that_its_faults_allow():
+    assert set(names(draw([EVERY["pause"]], duration=60))) == {"single fault"}
+    assert {"long cut", "chase", "failover", "single fault"} == set(names(draw(USUAL[:1], duration=60)))
+    every = [EVERY[name] for name in ("partition", "kill", "pause", "power-cut", "slow")]
+    assert len(set(names(draw(every, duration=90, abilities=Abilities(report_effects=True))))) == 11
+
+
+def test_a_scene_that_does_not_fit_is_named_with_its_time():
+    plan = draw(duration=12)
+    assert plan.unplayed["pause behind a cut"] == 4.5
+    assert plan.unplayed.keys().isdisjoint(names(plan))
+    assert draw(duration=60).unplayed is UNSET
+
+
+def test_no_scene_takes_all_nodes_with_a_fault_that_the_system_does_not_claim_to_survive():
+    assert "restart of all nodes" in names(draw())
+    assert "restart of all nodes" not in names(draw(abilities=Abilities(untolerated=["kill"])))
 
 
 def test_targets_mix_the_leader_with_random_nodes_and_wild_ones_occur():
@@ -137,21 +142,28 @@ def test_targets_mix_the_leader_with_random_nodes_and_wild_ones_occur():
     kills = Counter(entry.target for entry in entries if entry.fault == "kill")
     assert kills["leader"] > kills["all"] > 0
     assert kills["minority"] > 0
-    shapes = Counter(entry.parameters["shape"] for entry in entries if entry.fault == "partition")
+    shapes = Counter(
+        entry.parameters["shape"] for entry in entries if entry.fault == "partition" and entry.at
+    )
     assert set(shapes) == {"leader-alone", "halves", "one-node", "one-way", "bridge", "majorities-ring"}
 
 
-def test_three_nodes_are_never_hit_by_two_faults_at_once():
-    for seed in range(50):
-        assert all(len(entries) == 1 for _, _, entries in slots(draw(size=3, seed=seed)))
+def test_faults_overlap_on_three_nodes_too():
+    for seed in range(20):
+        assert any(len(entries) > 1 for entries in scenes(draw(size=3, seed=seed)).values())
 
 
 def test_a_fault_that_another_could_hide_overlaps_none():
     kinds = [EVERY[name] for name in ("lost-sync", "kill", "partition", "pause")]
-    plans = [draw(kinds, seed=seed, duration=40.0) for seed in range(60)]
-    rows = [entries for plan in plans for _, _, entries in slots(plan)]
-    assert any(len(entries) == 2 for entries in rows)
-    assert all(len(entries) == 1 for entries in rows if "lost-sync" in [entry.fault for entry in entries])
+    for seed in range(30):
+        for entries in scenes(draw(kinds, seed=seed, duration=80.0)).values():
+            assert len(entries) == 1 or "lost-sync" not in [entry.fault for entry in entries]
+
+
+def test_two_faults_that_damage_data_meet_only_if_two_nodes_can_be_spared():
+    kinds = [EVERY["wiped-disk"], EVERY["bit-rot"]]
+    assert "meeting of two faults" in names(draw(kinds, size=5))
+    assert "meeting of two faults" not in names(draw(kinds, size=3))
 
 
 def test_drawn_drifts_keep_to_the_bound_that_the_system_gives():
@@ -167,7 +179,7 @@ def test_a_time_that_is_too_short_names_the_least_that_will_do():
     with pytest.raises(UsageError, match="--time-limit of at least") as caught:
         draw(duration=3.0)
     least = float(str(caught.value).rsplit(" ", 1)[1].rstrip("."))
-    assert len(draw(duration=least).faults) == 6
+    assert len({entry.fault for entry in draw(duration=least).faults}) == 3
     with pytest.raises(UsageError):
         draw(duration=math.nextafter(least - 0.1, 0))
 
@@ -184,12 +196,10 @@ def test_faults_keep_the_names_under_which_they_were_asked_for():
 
 def test_every_kind_of_fault_takes_turns_over_the_roles():
     members = TwoPhaseCommit.members()
-    for leaders, duration in (((), 20.0), (("primary",), 100.0)):
+    for leaders, duration in (((), 30.0), (("primary",), 100.0)):
         there = Cluster(members, leaders)
         for seed in range(50):
-            plan = draw_plan(
-                USUAL, there, duration=duration, recovery=2.0, seed=seed, serves=TwoPhaseCommit.serves
-            )
+            plan = draw(there=there, duration=duration, recovery=2.0, seed=seed, serves=TwoPhaseCommit.serves)
             validate_plan(plan, EVERY, there)
             hit = {fault.name: Counter() for fault in USUAL}
             for entry in plan.faults:
@@ -245,8 +255,10 @@ def test_random_plans_bite_and_heal_on_a_cluster_that_elects_leaders(stage, size
             scene.run((tick + 1) / 5)
         scene.heal()
         assert scene.whole
-        for record in scene.nemesis.status.records:
-            assert (record.took_effect, record.has_ended, record.error) == (True, True, None), (seed, record)
+        records = scene.nemesis.status.records
+        assert {record.fault for record in records if record.took_effect} == {fault.name for fault in faults}
+        for record in records:
+            assert record.began is None or (record.has_ended, record.error) == (True, None), (seed, record)
         story = {"faults": scene.nemesis.status.records, "now": scene.cluster.clock / SECOND + 4}
         every = timeline_of(facts(system=RaftSystem, members=cluster(size).members, **story))
         held = [each for each in every if each.is_claimed and each.end - each.start > 3e9]
@@ -254,20 +266,13 @@ def test_random_plans_bite_and_heal_on_a_cluster_that_elects_leaders(stage, size
         assert size < 3 or any(each.faults for each in held)
 
 
-@pytest.mark.parametrize(("duration", "kinds", "long_ones"), [(30, 1, 1), (45, 3, 1), (20, 3, 0), (12, 1, 0)])
-def test_a_plan_too_short_for_the_claim_gives_one_fault_half_its_time_if_it_can(duration, kinds, long_ones):
-    plan = draw(USUAL[:kinds], size=3, duration=duration, recovery=35.0, paced=True)
-    assert sum(fault.lasts >= duration / 2 for fault in plan.faults) == long_ones
-    assert min(Counter(fault.fault for fault in plan.faults).values()) >= 2
-
-
 @pytest.mark.costly
 @pytest.mark.parametrize("paced", [False, True])
 def test_the_last_of_eight_hours_has_faults_as_many_and_as_long_as_five_minutes_have(paced):
     short = [entry.lasts for entry in draw(duration=300.0, paced=paced).faults]
     plan = draw(duration=8 * 3600.0, paced=paced)
-    last_hour = [entry.lasts for entry in plan.faults if entry.at > 7 * 3600]
-    assert len(last_hour) == pytest.approx(12 * len(short), rel=0.05)
+    last_hour = [entry.lasts for entry in plan.faults if entry.instant > 7 * 3600]
+    assert len(last_hour) == pytest.approx(12 * len(short), rel=0.15)
     assert median(last_hour) == pytest.approx(median(short), rel=0.15)
     assert sum(seconds >= 3.5 for seconds in last_hour) >= 11 * len(USUAL)
     assert plan.faults[-1].planned_end <= plan.duration

@@ -181,7 +181,7 @@ def test_a_search_generates_long_outages_only_with_the_option():
             RunOptions(f"{HERE}/lease.py:Lease", "local", faults=("pause",), settings=settings)
         )
         generator = CaseGenerator(space, 1)
-        return max(episode.seconds for _ in range(8) for episode in generator.fresh(300).episodes)
+        return max(scene.seconds for _ in range(8) for scene in generator.fresh(300).scenes)
 
     assert longest() < 120
     assert longest(f"{SKIP_IDLE}=2h") == 3600

@@ -22,6 +22,7 @@ IN_CI = {
     "rates": "kv --tries 1 --seeds 2 --jobs 1",
     "real_search": "kv:ack-before-sync --on sim --cases 2",
     "replay_drift": "note --only clock-clock-runs-back",
+    "run_power": f"{FOLDER}/planted_bugs/new/paxos_one_ballot.py --seeds 1 --independent",
     "simulation": "kv --seeds 2",
     "staleness": "--operations 1000 --rounds 1",
 }

@@ -22,15 +22,15 @@ def pacer_of(*faults, **more):
 def test_a_plan_keeps_its_times_unless_the_nodes_are_late_for_its_first_fault():
     for warm, times, end in ((0, [1, 3], 9), (72, [73, 75], 81)):
         pacer, handed = pacer_of(("kill", None), ("kill", None))
-        pacer.begin_slot(warm * SECOND)
+        pacer.begin_group(warm * SECOND)
         assert ([fault.at for fault in handed], pacer.end) == (times, end * SECOND)
 
 
 def test_past_its_limit_a_paced_plan_goes_on_only_for_a_new_kind_or_role():
     faults = ("kill", "one of db"), ("kill", ("db",)), ("kill", ("web1",)), ("pause", "db")
     pacer, handed = pacer_of(*faults, paced=True, limit=9.0)
-    pacer.begin_slot(0)
+    pacer.begin_group(0)
     assert pacer.kinds_left_out == ("pause",)
-    while pacer.begin_slot(20 * SECOND):
+    while pacer.begin_group(20 * SECOND):
         pass
     assert ([fault.id for fault in handed], pacer.kinds_left_out) == (["f0", "f2", "f3"], ())

@@ -40,7 +40,7 @@ def test_a_power_cut_counts_if_it_reaches_some_data(fuse, judged, tmp_path, targ
     faults = plan(tmp_path, {"fault": "power-cut", "at": 1, "for": 0.5, "target": target})
     verdict = judged("run", variant(tmp_path, WITH_A_GATEWAY), "--plan", faults, "--rate", 60).verdict
     assert verdict["valid"] == valid, verdict["reason"]
-    assert any("gateway had no file in node.folder" in remark for remark in verdict["remarks"])
+    assert any("gateway had written no data to node.folder" in remark for remark in verdict["remarks"])
 
 
 def test_a_disk_that_dies_makes_the_run_unknown(fuse, started, tmp_path, wait_until):

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from random import Random
 
 WITHOUT_DATA = "without_data"
-"""In the outcome of a power cut: the server had no file on its disk, so the cut was only a kill."""
+"""In the outcome of a power cut: the server had written no data to its disk, so the cut was only a kill."""
 ANY_POINT = "crash-point"
 CALLS = ("write", "truncate", "fsync", "fsyncdir", "create", "mkdir", "rename", "unlink", "rmdir")
 RISKIEST_FIRST = ("rename", "unlink", "rmdir", "truncate", "create", "mkdir", "fsyncdir", "fsync", "write")

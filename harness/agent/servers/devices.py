@@ -18,6 +18,10 @@ if TYPE_CHECKING:
     from ..disk.mounts import Disk
 
 
+TICK_NS = 10_000_000
+"""The kernel dates a file by a clock that may lag this much."""
+
+
 class ServerDevices(NodeDevices):
     """The disk and clock faults of one server."""
 
@@ -59,8 +63,14 @@ class ServerDevices(NodeDevices):
             return {}
         if self.disk is None:
             raise OSError("it has no faulty disk, so the power cut was only a kill")
-        has_data = any(files_under(self.real_folder))
+        has_data = any(map(self._holds_data, files_under(self.real_folder)))
         return self._cut_power(power_cut) | ({} if has_data else {WITHOUT_DATA: True})
+
+    def _holds_data(self, file: Path) -> bool:
+        """Return whether the server has written a file since it first came up, but for a lock or a pid."""
+        status = file.stat()
+        is_of_process = {"pid", "lock"}.intersection(file.name.lower().split(".")) or not status.st_size
+        return not is_of_process and status.st_ctime_ns >= self._installed - TICK_NS
 
     def spoil(self, how: str, seed: int, pattern: str | None = None) -> dict[str, Any]:
         """Flip a bit in a file of a dead server, truncate one, or delete them all. `records` counts files."""

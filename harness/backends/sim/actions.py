@@ -8,6 +8,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...agent.network.strikes import evidence_of
 from ...errors import HarnessError
+from ..base import ONLY_FOR_SERVERS
 from ..events import ActionDone
 from .json_copy import json_copy
 from .trace import PROBE
@@ -55,6 +56,11 @@ class Actions:
 
     def _done(self, ticket: int, outcome: Mapping[str, Any], error: str | None = None) -> None:
         self._queue.events.append(ActionDone(ticket, outcome, error))
+
+    def _do_Call(self, _action: base.Call | base.RunCommand, ticket: int) -> None:  # noqa: N802  named by the action
+        self._done(ticket, {}, ONLY_FOR_SERVERS)
+
+    _do_RunCommand = _do_Call  # noqa: N815  as above
 
     # Links.
 

@@ -136,7 +136,9 @@ def only_killed(faults: Iterable[FaultRecord]) -> str:
     with_data = {cut["node"] for cut in cuts if WITHOUT_DATA not in cut["outcome"]}
     nodes = sorted({cut["node"] for cut in cuts} - with_data)
     return (
-        f"{listed(nodes)} had no file in node.folder, so a power cut was only a kill there" if nodes else ""
+        f"{listed(nodes)} had written no data to node.folder, so a power cut was only a kill there"
+        if nodes
+        else ""
     )
 
 

@@ -11,12 +11,15 @@ partition. Each case has one of three themes, which combine conditions that woul
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
 from ...backends.sim.environment import Disk, Environment, Network
-from ...faults.plan import MOVED, SERVED, Plan, PlannedFault, Trigger
+from ...faults.plan import Plan, PlannedFault
+from ...faults.scenes.scripts import Companion, scripted
 from ...judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR
 from ...spec.run_spec import RunSpec, places
 from .aimed import smallest_settings
@@ -138,19 +141,18 @@ def _faults(
         "early": these.choice([0.0, 0.0, 0.0, 0.8]),
     }
     held = these.choice(theme.held)
-    holds = {"hold": True} if not held and these.sometimes(0.2) else {}
-    when = Trigger(SERVED, how, until=until)
-    faults = [PlannedFault("chase", "partition", patience, when=when, parameters=holds)]
-
-    def accompany(fault: str, share: float, lasts: float = patience, **parameters: Any) -> None:
-        if share and fault in space.faults:
-            when = Trigger(MOVED, {"share": share}, until=until)
-            name = "held" if fault == "partition" else fault
-            faults.append(PlannedFault(name, fault, lasts, when=when, parameters=parameters))
-
-    accompany("partition", held, hold=True)
-    accompany("membership", theme.removals, REFUSED_REMOVAL_SECONDS)
-    accompany("power-cut" if "power-cut" in space.faults else "kill", these.choice(theme.restarts))
+    holds = not held and these.sometimes(0.2)
+    crash = "power-cut" if "power-cut" in space.faults else "kill"
+    companions = [
+        Companion("partition", held, {"hold": True}),
+        Companion("membership", theme.removals, lasts=REFUSED_REMOVAL_SECONDS),
+        Companion(crash, these.choice(theme.restarts)),
+    ]
     if bound := space.described.clock_bound:  # with a slow clock, the old leader notices last
-        accompany("clock-skew", 1.0 if held else these.choice([0.0, 1.0]), drift=-bound)
-    return tuple(faults)
+        companions.append(
+            Companion("clock-skew", 1.0 if held else these.choice([0.0, 1.0]), {"drift": -bound})
+        )
+    usable = (companion for companion in companions if companion.name in space.faults)
+    chase, *others = scripted(how, usable, wait=patience, until=until, hold=holds)
+    named = (replace(each, id="held" if each.fault == "partition" else each.fault) for each in others)
+    return (replace(chase, id="chase"), *named)

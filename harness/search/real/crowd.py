@@ -16,13 +16,14 @@ from typing import TYPE_CHECKING
 from ...faults.kinds.partition import Partition
 from ...faults.kinds.process import Kill
 from ...faults.plan import PlannedFault
-from ...faults.slots import FIRST_CUT_SECONDS
+from ...faults.scenes.cuts import FAILOVER_SECONDS
+from ...faults.scenes.scene import Scene
+from ...faults.scenes.scripts import MAX_WAIT_SECONDS
 from ...faults.targets import OTHERS
-from .cases import DENSE, Episode, RealCase
+from .cases import DENSE, RealCase
 from .dense import has_dense_cases
-from .episodes import SHORTEST_SECONDS
+from .drawn_scenes import SHORTEST_SECONDS
 from .first_case import with_what_fits
-from .scripts import MAX_WAIT_SECONDS
 
 if TYPE_CHECKING:
     from .generate import CaseGenerator
@@ -46,17 +47,17 @@ def crowd_case(generator: CaseGenerator, seconds: float) -> RealCase | None:
     space = generator.space
     empty = RealCase(0, space.workloads[0], next(iter(space.rooms)), {}, is_heavy=False, is_crowded=True)
     case = with_what_fits(empty, _cuts(space), seconds)
-    return replace(case, seed=next(generator.seeds)) if case.episodes else None
+    return replace(case, seed=next(generator.seeds)) if case.scenes else None
 
 
-def _cuts(space: RealSpace) -> list[Episode]:
+def _cuts(space: RealSpace) -> list[Scene]:
     """Return cuts of the leader, with kills if the system names it, or else cuts of any node."""
-    usual = min(FIRST_CUT_SECONDS, space.system.recovery)
+    usual = min(FAILOVER_SECONDS, space.system.recovery)
     lengths = [round(share * usual, 3) for share in CUT_SHARES]
     if "leader" not in space.system.leaders:
-        return [Episode((_cut("one", seconds),), DENSE) for seconds in lengths]
+        return [Scene((_cut("one", seconds),), DENSE) for seconds in lengths]
     if type(space.faults.get(Kill.name)) is not Kill or Kill.name not in space.system.tolerated():
-        return [Episode((_cut("leader", seconds),), DENSE) for seconds in lengths]
+        return [Scene((_cut("leader", seconds),), DENSE) for seconds in lengths]
     first, *others = map(_successor_dies, lengths)
     return [first, _followers_restart(usual), *others, _followers_restart(usual)]
 
@@ -65,7 +66,7 @@ def _cut(target: str, seconds: float) -> PlannedFault:
     return PlannedFault("", Partition.name, seconds, 0.0, target=target)
 
 
-def _successor_dies(seconds: float) -> Episode:
+def _successor_dies(seconds: float) -> Scene:
     """Return a cut at whose end the new leader dies, so that the old one has a say in the next election.
 
     The followers are down at first, which gives the old leader's log a head start.
@@ -73,10 +74,10 @@ def _successor_dies(seconds: float) -> Episode:
     lasts = DOWN_SECONDS + seconds
     followers = PlannedFault("", Kill.name, DOWN_SECONDS, 0.0, target=OTHERS)
     successor = PlannedFault("", Kill.name, DOWN_SECONDS, round(lasts - SHORTEST_SECONDS, 3), target="leader")
-    return Episode((followers, _cut("leader", lasts), successor), DENSE)
+    return Scene((followers, _cut("leader", lasts), successor), DENSE)
 
 
-def _followers_restart(seconds: float) -> Episode:
+def _followers_restart(seconds: float) -> Scene:
     """Return a cut that begins with a restart of the followers, who must remember the leader's lease."""
     kill = PlannedFault("", Kill.name, RESTART_SECONDS, 0.0, target=OTHERS)
-    return Episode((kill, _cut("leader", seconds)), DENSE)
+    return Scene((kill, _cut("leader", seconds)), DENSE)

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ...faults.claims import draw_lost_node
 from ...faults.plan import PlannedFault
-from .cases import Episode
+from ...faults.scenes.scene import Scene
 
 if TYPE_CHECKING:
     from .cases import RealCase
@@ -44,11 +44,11 @@ def with_dead_node(space: RealSpace, case: RealCase, number: int) -> RealCase:
     if target is None:
         return case
     (name,) = space.final
-    death = Episode((PlannedFault("", name, SECONDS, 0.0, target=target),), "short")
-    return replace(case, episodes=(*case.episodes, death))
+    death = Scene((PlannedFault("", name, SECONDS, 0.0, target=target),), "short")
+    return replace(case, scenes=(*case.scenes, death))
 
 
 def without_dead_node(space: RealSpace, case: RealCase) -> RealCase:
     """Return a case without the final fault that kills a node for good."""
-    kept = tuple(episode for episode in case.episodes if space.final.keys().isdisjoint(episode.names))
-    return replace(case, episodes=kept)
+    kept = tuple(scene for scene in case.scenes if space.final.keys().isdisjoint(scene.names))
+    return replace(case, scenes=kept)

@@ -30,14 +30,14 @@ from splitbrain.systems.program import Program
 from ...backends.capabilities import FOREIGN, STEPS, can
 from ...faults.base import faults_like
 from ...faults.kinds.process import Blackout
-from ...faults.plan import PlannedFault, Trigger
+from ...faults.plan import PlannedFault, Trigger, delayed
+from ...faults.scenes.scene import Scene
 from ...faults.targets import split_aim
-from ...runner.pacing import delayed
 from ..generate.cases import draw, surveyed
 from ..generate.chases import draw_chase, has_chase
 from ..generate.distributions import draws
 from ..generate.space import Limits
-from .cases import DENSE, Episode, Load, RealCase
+from .cases import DENSE, Load, RealCase
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -172,7 +172,7 @@ class DenseCases:
             ),
             settings,
             is_heavy=False,
-            episodes=(Episode(tuple(kept), DENSE),) if kept else (),
+            scenes=(Scene(tuple(kept), DENSE),) if kept else (),
             load=load,
         )
 

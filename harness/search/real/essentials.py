@@ -7,12 +7,13 @@ names the faults gets no more than those. The simulator's cases vary all that in
 
 from __future__ import annotations
 
+from random import Random
 from typing import TYPE_CHECKING
 
 from ...backends.capabilities import OWN_CLIENT, can
-from .cases import CONTEST, OUTAGE
+from ...faults.scenes.scripts import CONTEST, has_contests
+from .cases import OUTAGE
 from .dense import has_dense_cases
-from .scripts import has_contests
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -32,13 +33,17 @@ def essentials_of(space: RealSpace) -> set[str]:
     """Return which of the three a search needs."""
     if space.has_named_faults or has_dense_cases(space):
         return set()
-    is_possible = {CONTEST: has_contests(space), OUTAGE: space.has_outages, VARIED: bool(space.variations)}
+    is_possible = {
+        CONTEST: has_contests(space.planner(Random(0))),
+        OUTAGE: space.has_outages,
+        VARIED: bool(space.variations),
+    }
     return {name for name, possible in is_possible.items() if possible}
 
 
 def essentials_in(case: RealCase) -> set[str]:
     """Return which of the three a case has."""
-    found = {episode.length for episode in case.episodes}.intersection((CONTEST, OUTAGE))
+    found = {scene.name for scene in case.scenes}.intersection((CONTEST, OUTAGE))
     return found | {VARIED} if case.settings else found
 
 

@@ -8,31 +8,44 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING
 
-from ...faults.kinds.process import Blackout, PowerCut
-from ...faults.plan import PlannedFault
-from ...faults.targets import OTHERS
-from .cases import BRIEF, Episode
+from ...faults.scenes import scripts
+from ...faults.scenes.crashes import leader_stays_down
+from ...faults.scenes.scene import Scene
+from .cases import BRIEF
 from .dense import has_dense_cases
-from .episodes import SHORTEST_SECONDS
-from .scripts import brief_leaders, contest
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
     from .cases import RealCase
-    from .episodes import EpisodeGenerator
+    from .drawn_scenes import SceneGenerator
     from .space import RealSpace
 
 BRIEF_SECONDS, RECOVERY_SECONDS = 1.0, 1.5
 """How long a brief fault is on, and a guess at the wait for service after any group of faults."""
 TASK_SHARE = 0.6
 """A brief maintenance task gets this share of the system's `recovery`."""
-HOLDER_DOWN_SECONDS = 3.0
-"""For so long at most, the node that could restore a lost write stays down."""
+ELECTION_WAIT_SECONDS = 5.0
+"""A search's contests and brief leaders count on an election within `recovery`, and within this at most."""
+
+
+def chase(space: RealSpace, random: Random) -> Scene | None:
+    """Return a partition that follows the serving node, or None if the search has no partitions."""
+    return scripts.chase(space.planner(random), min(space.system.recovery, scripts.MAX_WAIT_SECONDS))
+
+
+def contest(space: RealSpace, random: Random) -> Scene | None:
+    """Return elections whose voter is restarted, or None if there can be none."""
+    return scripts.contest(space.planner(random), min(space.system.recovery, ELECTION_WAIT_SECONDS))
+
+
+def brief_leaders(space: RealSpace, random: Random) -> Scene | None:
+    """Return leaders that are cut off early, or None if there can be none."""
+    return scripts.brief_leaders(space.planner(random), min(space.system.recovery, ELECTION_WAIT_SECONDS))
 
 
 def with_each_kind(
-    generator: EpisodeGenerator,
+    generator: SceneGenerator,
     case: RealCase,
     seconds: float,
     wanted: Collection[str] | None = None,
@@ -48,15 +61,15 @@ def with_each_kind(
         return case
     if has_contest:
         case = with_what_fits(case, [contest(space, Random(f"contest/{case.seed}"))], seconds)
-    used = {name for episode in case.episodes for name in episode.names}
+    used = {name for scene in case.scenes for name in scene.names}
     names = [name for name in (space.faults if wanted is None else wanted) if name not in used]
     return with_what_fits(case, [_brief(generator, case, name) for name in names], seconds)
 
 
 def fits_contest(space: RealSpace, seconds: float) -> bool:
     """Return whether a case of so many seconds can have a contested election."""
-    episode = contest(space, Random(0))
-    return episode is not None and seconds_with_recoveries([episode]) <= seconds
+    scene = contest(space, Random(0))
+    return scene is not None and seconds_with_recoveries([scene]) <= seconds
 
 
 def with_failovers(space: RealSpace, case: RealCase, seconds: float) -> RealCase:
@@ -66,39 +79,23 @@ def with_failovers(space: RealSpace, case: RealCase, seconds: float) -> RealCase
     """
     random = Random(f"brief/{case.seed}")
     script = brief_leaders(space, random) if space.system.leaders else contest(space, random)
-    return with_what_fits(case, [_leader_stays_down(space), script], seconds)
+    return with_what_fits(case, [leader_stays_down(space.planner(random)), script], seconds)
 
 
-def seconds_with_recoveries(episodes: Iterable[Episode]) -> float:
+def seconds_with_recoveries(scenes: Iterable[Scene]) -> float:
     """Return about how long some groups of faults take, with the wait for service after each."""
-    return sum(episode.seconds + RECOVERY_SECONDS for episode in episodes)
+    return sum(scene.seconds + RECOVERY_SECONDS for scene in scenes)
 
 
-def with_what_fits(case: RealCase, episodes: Iterable[Episode | None], seconds: float) -> RealCase:
+def with_what_fits(case: RealCase, scenes: Iterable[Scene | None], seconds: float) -> RealCase:
     """Add those groups of faults to a case with which it lasts no longer than `seconds`."""
-    for episode in filter(None, episodes):
-        if seconds_with_recoveries((*case.episodes, episode)) <= seconds:
-            case = case.followed_by(episode)
+    for scene in filter(None, scenes):
+        if seconds_with_recoveries((*case.scenes, scene)) <= seconds:
+            case = case.followed_by(scene)
     return case
 
 
-def _brief(generator: EpisodeGenerator, case: RealCase, name: str) -> Episode:
+def _brief(generator: SceneGenerator, case: RealCase, name: str) -> Scene:
     space = generator.space
     lasts = max(BRIEF_SECONDS, TASK_SHARE * space.system.recovery if name in space.tasks else 0.0)
-    return Episode((generator.fault(case, name, 0.0, lasts, may_be_wild=False, turn=0),), BRIEF)
-
-
-def _leader_stays_down(space: RealSpace) -> Episode | None:
-    """Return a power cut of all nodes, after which the others have to go on without the leader.
-
-    After a plain blackout, the leader mostly restores what its followers had acknowledged without a sync.
-    """
-    has_cuts = type(space.faults.get(PowerCut.name)) is PowerCut and Blackout.name in space.faults
-    if not (has_cuts and space.is_cluster and space.has_outages and "leader" in space.system.leaders):
-        return None
-    lasts = min(space.system.recovery, HOLDER_DOWN_SECONDS)
-    faults = (
-        PlannedFault("", PowerCut.name, SHORTEST_SECONDS, 0.0, target=OTHERS, parameters={"keep": 0}),
-        PlannedFault("", PowerCut.name, lasts, 0.0, target="leader", parameters={"keep": 0}),
-    )
-    return Episode(faults, "short")
+    return Scene((generator.fault(case, name, 0.0, lasts, may_be_wild=False, turn=0),), BRIEF)

@@ -1,6 +1,6 @@
 """The usual source of a search's cases: generated ones, and mutants of those that showed something new.
 
-Several kinds of case take turns. Most wait for the system to recover after each group of faults (an episode),
+Several kinds of case take turns. Most wait for the system to recover after each group of faults (a scene),
 and so also test that it serves (`generate.py`). Cases with lasting loss or delay on all nodes test only
 safety meanwhile (`weather.py`), and so does one with a crowd of clients (`crowd.py`). Scenarios combine
 faults in ways that chance would not (`scenarios.py`), and storms let them overlap freely (`storms.py`). Nodes
@@ -15,9 +15,10 @@ from itertools import count
 from random import Random
 from typing import TYPE_CHECKING
 
+from ...faults.scenes.scripts import CONTEST
 from ...judging.conclusion.tally import by_reason
 from ...support.workers import cores
-from .cases import CONTEST, OUTAGE
+from .cases import OUTAGE
 from .coverage import Feature, features_of
 from .crowd import crowd_case, has_crowds
 from .dead_nodes import with_dead_node, without_dead_node
@@ -43,7 +44,7 @@ FIRST_CASES = 2
 MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
 """No case is mutated until this many runs have ended, since all coverage is new in the first runs."""
-EPISODES_PERIOD = 16
+SCENES_PERIOD = 16
 """When a search uses the simulator's cases, one case in this many waits for recovery after its faults.
 
 Such a case takes as long as three of the others.
@@ -71,7 +72,7 @@ class RandomCases:
         self._corpus: list[tuple[RealCase, frozenset[Feature]]] = []
         self._has_dense = has_dense_cases(space)
         self._turn = 0
-        self._cases_of_episodes = count()
+        self._cases_of_scenes = count()
         self._untested = list(space.faults)
         self._due = essentials_of(space)
         """The essentials that no run has had, except one that decided nothing."""
@@ -121,22 +122,22 @@ class RandomCases:
         # The first run has the default settings. The others that begin beside it have small thresholds.
         is_due = turn < max(FIRST_CASES, cores()) or VARIED in self._due
         self._generator.varies_all = turn > 0 and is_due and not self._has_dense
-        if self._has_dense and turn % EPISODES_PERIOD:
+        if self._has_dense and turn % SCENES_PERIOD:
             # Chance alone takes dozens of cases to use each fault, and a pass needs them all.
             wanted = self._untested if turn > WARM_UP_RUNS else ()
             return self._dense().case(next(self._generator.seeds), seconds, wanted)
-        case = self._case_of_episodes(turn, seconds, may_be_heavy=may_be_heavy)
-        return with_dead_node(self._space, case, next(self._cases_of_episodes))
+        case = self._case_of_scenes(turn, seconds, may_be_heavy=may_be_heavy)
+        return with_dead_node(self._space, case, next(self._cases_of_scenes))
 
-    def _case_of_episodes(self, turn: int, seconds: float, *, may_be_heavy: bool) -> RealCase:
+    def _case_of_scenes(self, turn: int, seconds: float, *, may_be_heavy: bool) -> RealCase:
         if self._has_dense:
-            return calmed(self._space, self._episodes(turn, seconds, may_be_heavy=False))
+            return calmed(self._space, self._scenes(turn, seconds, may_be_heavy=False))
         if special := _special_case(self._generator, turn, seconds):
             return special
         opening = None if turn else self._generator.opening(seconds)
-        return opening or self._episodes(turn, seconds, may_be_heavy=may_be_heavy)
+        return opening or self._scenes(turn, seconds, may_be_heavy=may_be_heavy)
 
-    def _episodes(self, turn: int, seconds: float, *, may_be_heavy: bool) -> RealCase:
+    def _scenes(self, turn: int, seconds: float, *, may_be_heavy: bool) -> RealCase:
         progress = self._progress
         if not turn:
             # With the default settings, so that a first finding depends on no unusual one.
@@ -163,14 +164,14 @@ class RandomCases:
         if case_run.result.verdict == "valid":
             tested = {occurrence.fault for occurrence in case_run.occurrences if occurrence.took_effect}
             if not case.is_dense:  # such a run passes only if each planned fault took effect on its role
-                tested.update(name for episode in case.episodes for name in episode.names)
+                tested.update(name for scene in case.scenes for name in scene.names)
             self._untested = [name for name in self._untested if name not in tested]
             self._passed |= essentials_in(case)
         elif not case_run.findings:
             self._due |= (essentials_in(case) & essentials_of(self._space)) - self._passed
         if case.is_heavy and case_run.result.verdict == "valid":
             self._generator.throughput = verdict.measurements.get("throughput")
-        faults = {fault.fault for episode in case.episodes for fault in episode.faults}
+        faults = {fault.fault for scene in case.scenes for fault in scene.faults}
         if not case_run.findings:
             self._generator.try_again(faults.intersection(self._untested))
         if run is None:
@@ -179,7 +180,7 @@ class RandomCases:
         if not features <= progress.seen.keys():
             progress.last_new = len(progress.case_runs)
             # Mutants of other runs would mostly fail in the same way.
-            if case_run.result.verdict == "valid" and case.episodes and not case.is_dense:
+            if case_run.result.verdict == "valid" and case.scenes and not case.is_dense:
                 self._corpus.append((case, features))
         progress.seen.update(features)
         points = verdict.coverage.crash_points

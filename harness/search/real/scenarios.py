@@ -19,11 +19,11 @@ from msgspec import structs
 from ...faults.crash_points import FAILING_SECONDS, as_series
 from ...faults.kinds.disk import DiskError
 from ...faults.kinds.partition import Partition
-from ...faults.plan import PlannedFault
-from ...faults.slots import SLACK_WINDOW
+from ...faults.plan import PAST_RECOVERY_SECONDS, PlannedFault
+from ...faults.scenes.scene import Scene
 from ...servers.faults.membership import ServerMembership
 from ..generate.distributions import draws
-from .cases import DENSE, Episode, RealCase
+from .cases import DENSE, RealCase
 from .quick_faults import quick_faults
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .generate import CaseGenerator
     from .space import RealSpace
 
-    Scenario = Callable[[CaseGenerator, RealCase, Draws], Iterator[Episode]]
+    Scenario = Callable[[CaseGenerator, RealCase, Draws], Iterator[Scene]]
 
 CHANGES = 4
 """How many nodes are replaced in one run of the scenario `changes`."""
@@ -71,28 +71,28 @@ def scenario_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCa
     scenario = scenarios[turn % len(scenarios)]
     if scenario is not failing_disks:  # a server makes its rarer calls only after many writes
         case = generator.lightened(case)
-    episodes = list(scenario(generator, case, draws(case.seed, "scenario")))
-    ends = accumulate(episode.seconds + RECOVERY_SHARE * space.system.recovery for episode in episodes)
-    return replace(case, episodes=tuple(episodes[: max(1, sum(end <= seconds for end in ends))]))
+    scenes = list(scenario(generator, case, draws(case.seed, "scenario")))
+    ends = accumulate(scene.seconds + RECOVERY_SHARE * space.system.recovery for scene in scenes)
+    return replace(case, scenes=tuple(scenes[: max(1, sum(end <= seconds for end in ends))]))
 
 
-def cut_off_leader(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
+def cut_off_leader(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Scene]:
     """Yield a partition during which the isolated leader is asked to remove the others, then a restart.
 
     The partition lasts until the others have a new leader, so a correct cluster forgets the requests.
     """
     del random
     system = generator.space.system
-    lasts = system.recovery + SLACK_WINDOW
+    lasts = system.recovery + PAST_RECOVERY_SECONDS
     shape = "leader-alone" if system.leaders else "one-node"
     cut = PlannedFault("", Partition.name, lasts, 0.0, parameters={"shape": shape})
     asking = round(ASKING_SHARE * lasts, 3)
     requests = PlannedFault("", ServerMembership.name, asking, 0.01, parameters={"cut_off": True})
-    yield Episode((cut, requests), DENSE)
+    yield Scene((cut, requests), DENSE)
     yield from generator.restart_of_all(case, cuts_power=False)
 
 
-def changes(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
+def changes(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Scene]:
     """Yield groups of faults that each replace one node. After every second group, all nodes restart.
 
     The restarts matter because a node reads the members from its log or its snapshot only when it starts.
@@ -106,7 +106,7 @@ def changes(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator
 
 def _change(
     generator: CaseGenerator, case: RealCase, random: Draws, tasks: list[str], *, has_company: bool
-) -> Episode:
+) -> Scene:
     """Return a group of faults that replaces one node while the maintenance `tasks` run.
 
     With `has_company`, short random faults come meanwhile. They end before the new node joins, since a server
@@ -117,10 +117,10 @@ def _change(
     if has_company:
         faults += quick_faults(generator, case, random, random.uniform(0.01, 0.2) * lasts, 0.7 * lasts)
     faults += (generator.fault(case, task, 0.0, lasts) for task in tasks)
-    return Episode(tuple(faults), DENSE)
+    return Scene(tuple(faults), DENSE)
 
 
-def failing_disks(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
+def failing_disks(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Scene]:
     """Yield `FAILING_ROUNDS` groups of faults, in each of which disk calls fail on all nodes.
 
     Each node has its own series of errors. The faulty disk chooses which calls fail, and prefers rare and
@@ -136,4 +136,4 @@ def failing_disks(generator: CaseGenerator, case: RealCase, random: Draws) -> It
     errors = [structs.replace(series, when=structs.replace(series.when, node=node)) for node in cluster.nodes]
     for _ in range(FAILING_ROUNDS):
         upkeep = (generator.fault(case, task, 0.0, FAILING_SECONDS) for task in tasks)
-        yield Episode((*errors, *upkeep), DENSE)
+        yield Scene((*errors, *upkeep), DENSE)

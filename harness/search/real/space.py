@@ -14,19 +14,22 @@ from ...faults.claims import WEATHER, implied_weather, implies_crash_stop, needs
 from ...faults.kinds.connections import strikes_for
 from ...faults.kinds.process import Blackout, CrashStop, Kill, PowerCut
 from ...faults.lookup import find_fault
-from ...faults.random_plan import rooms_of
+from ...faults.rooms import rooms_of
 from ...faults.targets import split_aim
 from ...plugins import registry
 from ...runner.deployment import may_mount
-from ...runner.plan_choice import implied_faults
+from ...runner.plan_choice import implied_faults, planner_for
 from ...runner.prepare import Prepared, RunOptions, prepare
 from ...servers.faults.administration import Maintenance
 from ...support.server_settings import names_running_system
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
+    from random import Random
 
     from splitbrain.systems.system import System
+
+    from ...faults.scenes.planner import Planner
 
 
 OTHER_SIZE = 5
@@ -106,11 +109,16 @@ class RealSpace:
             if any(self.faults[name].overlaps for name in pair)
         ]
 
+    def planner(self, random: Random, nodes: str | None = None) -> Planner:
+        """Return what the scenes of `splitbrain run` are drawn from, for some size or else the usual one."""
+        spec = next(iter(self.usual.values())).spec
+        planner = planner_for(self.system, spec, {**self.weather, **self.faults}, random)
+        return replace(planner, rooms=self.rooms.get(nodes) or next(iter(self.rooms.values())))
+
     def title(self, fault: str) -> str:
         """Return the name of a fault for a reader, without the path of its file."""
-        return {**self.final, **self.weather, **self.faults}[fault].name + "".join(
-            f"@{aim}" for aim in split_aim(fault)[1:] if aim
-        )
+        steering = fault.removeprefix(split_aim(fault)[0])
+        return {**self.final, **self.weather, **self.faults}[fault].name + steering
 
 
 def open_space(options: RunOptions) -> RealSpace:

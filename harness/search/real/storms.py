@@ -17,8 +17,9 @@ from typing import TYPE_CHECKING
 from msgspec import structs
 
 from ...faults.kinds.process import Kill, PowerCut, ProcessFault
+from ...faults.scenes.scene import Scene
 from ..generate.distributions import draws
-from .cases import DENSE, Episode, RealCase
+from .cases import DENSE, RealCase
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -70,7 +71,7 @@ def storm_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
         for fault in _stream(generator, case, random, name, lasts, pace=pace, streams=len(chosen))
     ]
     faults += (generator.fault(case, task, 0.0, lasts) for task in generator.some_tasks())
-    return replace(case, episodes=(Episode(tuple(sorted(faults, key=lambda fault: fault.instant)), DENSE),))
+    return replace(case, scenes=(Scene(tuple(sorted(faults, key=lambda fault: fault.instant)), DENSE),))
 
 
 def _kinds(space: RealSpace) -> list[str]:

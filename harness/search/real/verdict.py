@@ -211,8 +211,7 @@ def _tested(case_run: CaseRun) -> list[tuple[list[str], float]]:
     """
     if not case_run.case.is_dense:
         return [
-            ([fault.fault for fault in episode.faults], episode.faults[0].lasts)
-            for episode in case_run.case.episodes
+            ([fault.fault for fault in scene.faults], scene.faults[0].lasts) for scene in case_run.case.scenes
         ]
     seen = [
         (each.fault, each.began, each.ended)
@@ -239,7 +238,7 @@ def _fault_counts(space: RealSpace, case_runs: Sequence[CaseRun]) -> dict[str, i
         if case_run.case.is_dense:
             counts.update(occurrence.fault for occurrence in case_run.occurrences if occurrence.took_effect)
         else:
-            planned = (fault.fault for episode in case_run.case.episodes for fault in episode.faults)
+            planned = (fault.fault for scene in case_run.case.scenes for fault in scene.faults)
             counts.update(name for name in planned if name not in _without_effect(case_run))
     optional = filter(counts.get, (*space.weather, *space.final))
     return {space.title(name): counts[name] for name in (*space.faults, *optional)}

@@ -11,15 +11,17 @@ with ordinary faults once the system has recovered. The first such case has fail
 from __future__ import annotations
 
 from dataclasses import replace
+from random import Random
 from typing import TYPE_CHECKING, Any
 
 from ...faults.kinds.connections import LostReply
 from ...faults.plan import PlannedFault
+from ...faults.scenes.scene import Scene
+from ...faults.scenes.scripts import has_brief_leaders
 from ..generate.distributions import draws
-from .cases import DENSE, Episode, RealCase
+from .cases import DENSE, RealCase
 from .first_case import seconds_with_recoveries, with_each_kind, with_failovers
 from .quick_faults import quick_faults
-from .scripts import has_brief_leaders
 
 if TYPE_CHECKING:
     from ..generate.distributions import Draws
@@ -45,21 +47,21 @@ def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCas
     name = kinds[turn % len(kinds)]
     tasks = generator.some_tasks()
     lasts = round(min(seconds, max(SECONDS, RECOVERIES * space.system.recovery)), 3)
-    has_failovers = turn == 0 and has_brief_leaders(space)
+    has_failovers = turn == 0 and has_brief_leaders(space.planner(Random(0)))
     if has_failovers:
         lasts = min(lasts, BEFORE_FAILOVERS_SECONDS)
     weather = PlannedFault("", name, lasts, 0.0, target="all", parameters=_strength(name, random))
     # Other faults leave few operations to the weather, so it has the first half to itself.
     faults = [weather, *quick_faults(generator, case, random, lasts / 2, lasts)]
     faults += (generator.fault(case, task, lasts / 2, lasts / 2) for task in tasks)
-    case = replace(case, episodes=(Episode(tuple(faults), DENSE),))
+    case = replace(case, scenes=(Scene(tuple(faults), DENSE),))
     if turn == 0:
         case = with_failovers(space, case, seconds)
         # In the first case, this fault comes last and often finds no time.
         retries = space.faults.keys() & {LostReply.name}
         case = with_each_kind(generator, case, seconds, retries, has_contest=False)
-    has_time = seconds > max(2 * lasts, seconds_with_recoveries(case.episodes) + lasts / 2)
-    return generator.with_episodes(case, tasks, seconds) if has_time and not has_failovers else case
+    has_time = seconds > max(2 * lasts, seconds_with_recoveries(case.scenes) + lasts / 2)
+    return generator.with_scenes(case, tasks, seconds) if has_time and not has_failovers else case
 
 
 def _strength(name: str, random: Draws) -> dict[str, Any]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from dataclasses import dataclass
 from functools import cache
 from typing import TYPE_CHECKING, Annotated, ClassVar
@@ -9,10 +10,11 @@ from typing import TYPE_CHECKING, Annotated, ClassVar
 from msgspec import Meta
 from msgspec.structs import replace
 
-from ...backends.base import Kill, Maintain, Restart, RunCommand
+from ...backends.base import Call, Kill, Maintain, RunCommand
 from ...errors import UsageError
 from ...faults.base import Draw, Fault, Injection, Room
 from ...faults.evidence import Evidence, actions_succeeded
+from ...faults.steps import in_steps
 from ...faults.targets import Cluster, ClusterView, choose, read_aim, resolve
 from ..adapter import MaintenanceTask  # noqa: TC001  a plan's parameters are read by annotation
 from ..roles import CommandFault  # noqa: TC001  as above
@@ -59,10 +61,13 @@ class Maintenance(Fault):
             nodes = leading[:1] or choose(view, random, 1, of_role)
         else:
             nodes = _targets(entry, view, random, self.role)
-        return Injection(
-            nodes=nodes,
-            begin=tuple(Maintain(node, entry.id, self.name, self.every) for node in nodes),
-            end=tuple(Maintain(node, entry.id, self.name, stop=True) for node in nodes),
+        tasks = in_steps(entry, view, *(Maintain(node, entry.id, self.name, self.every) for node in nodes))
+        undo = (Call(nodes[0], self.task.undo),) if self.task.undo else ()
+        return dataclasses.replace(
+            tasks,
+            end=(*tasks.end, *undo),
+            # Each node's task may need its grace period, so they are all stopped at once.
+            in_order=bool(undo),
             took_effect=Evidence(actions_succeeded("end")),
             has_ended=Evidence(lambda _: True),
         )
@@ -101,16 +106,13 @@ class Command(Fault):
             )
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Run the command on the target, a random node by default. The actions on a node are in order."""
+        """Run the command on the target, a random node by default."""
         nodes = _targets(entry, view, random, self.declared.role)
         declared = self.declared
-        begin, end = (
-            tuple(RunCommand(node, entry.id, self.name, step, declared.damages) for node in nodes)
-            for step in ("begin", "end")
-        )
-        stopped = nodes if declared.stopped else ()
-        # What a command does to its node is not known, so that node need not serve meanwhile.
-        return Injection(nodes, (*map(Kill, stopped), *begin), (*end, *map(Restart, stopped)), lost=nodes)
+        commands = (RunCommand(node, entry.id, self.name, "begin", declared.damages) for node in nodes)
+        steps = in_steps(entry, view, *map(Kill, nodes if declared.stopped else ()), *commands)
+        # Each node's steps keep their order anyway, and a server may not start until its peers do.
+        return dataclasses.replace(steps, in_order=False)
 
 
 @cache

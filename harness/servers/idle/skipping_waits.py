@@ -46,9 +46,9 @@ class SkippingWaits(Waits):
         self._idle.stop()
         return answer
 
-    def for_slot(self, pacer: Pacer) -> None:
+    def for_group(self, pacer: Pacer) -> None:
         is_paced = self._run.spec.plan.paced
-        self._run_slot(pacer, lambda: self._idle.during_fault(NEVER if is_paced else pacer.end))
+        self._run_group(pacer, lambda: self._idle.during_fault(NEVER if is_paced else pacer.end))
         self._idle.stop()
 
     def for_healing(self) -> None:

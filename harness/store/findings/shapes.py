@@ -8,6 +8,7 @@
                     diverging logs (LC, LM) it keeps nothing, since it is chance which note shows them
     a crash         the exception, and the innermost functions of the system's own code
     an invariant    the name of the invariant that was broken
+    a line in a log the pattern that forbids it
     an outage       nothing, not even whether the reads, the writes or all operations stopped
 
 The violation of a real server also has a signature with a finer shape, which `judging/signatures.py` has
@@ -55,8 +56,8 @@ def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
     evidence = violation.get("evidence", {})
     if violation["kind"] == "CRASH":
         return _shape_of_crash(evidence)
-    if invariant := evidence.get("word"):
-        return str(invariant)
+    if name := evidence.get("word") or evidence.get("pattern"):
+        return str(name)
     if shape := SHAPES_OF_LOGS.get(violation["kind"]):
         return shape
     if notes := evidence.get("notes"):

@@ -80,6 +80,7 @@ BY_KIND = {
     "LIN": NO_ORDER,
     "LIVE": "outage",
     "LM": "replicas' logs differ",
+    "LOG": "forbidden line in a log",
     "LOST": "lost request",
     "MONO": "time runs backwards",
     "MUTEX": "two holders of one lock",

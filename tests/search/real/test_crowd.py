@@ -29,7 +29,7 @@ def with_claims(space, **claims):
 
 
 def aims(case):
-    return [[(fault.fault, fault.target) for fault in episode.faults] for episode in case.episodes]
+    return [[(fault.fault, fault.target) for fault in scene.faults] for scene in case.scenes]
 
 
 def test_only_the_third_case_has_a_crowd_and_nobody_has_to_serve_it(store):

@@ -70,7 +70,7 @@ def test_a_search_soon_plans_each_fault_that_no_valid_run_has_had(paxos):
     assert "blackout" in plans[0].fault_names
 
 
-def test_episodes_beside_dense_cases_are_calm_unless_the_user_chose_the_rate():
+def test_scenes_beside_dense_cases_are_calm_unless_the_user_chose_the_rate():
     for asked, expected in ((None, 30.0), (200.0, 200.0)):
         space = open_space(RunOptions("raft", on="local", rate=asked))
         first = RandomCases(space, 0, Progress()).next_case(60.0, may_be_heavy=True)
@@ -94,7 +94,7 @@ def test_a_search_does_not_borrow_the_plan_or_the_settings_of_a_seeded_bug():
     correct, broken = (
         DenseCases(open_space(RunOptions("kv", on="local", bugs=bugs))) for bugs in ((), ("ack-before-sync",))
     )
-    assert all(correct.case(seed, 60).episodes == broken.case(seed, 60).episodes for seed in range(10))
+    assert all(correct.case(seed, 60).scenes == broken.case(seed, 60).scenes for seed in range(10))
 
 
 @pytest.mark.costly
@@ -103,7 +103,7 @@ def test_servers_get_lasting_loss_delay_and_slow_disks_on_all_nodes_under_other_
     source = RandomCases(space, 0, Progress())
     cases = [source.next_case(60, may_be_heavy=False) for _ in range(21)]
     in_rotation = [case for case in cases if not case.is_crowded]
-    weather = [case.episodes[0].faults for case in in_rotation[1::5]]
+    weather = [case.scenes[0].faults for case in in_rotation[1::5]]
     assert [faults[0].fault for faults in weather] == ["lossy", "slow", "lossy", "slow-disk"]
     for first, *others in weather:
         assert (first.target, first.lasts > 10) == ("all", True)

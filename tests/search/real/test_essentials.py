@@ -27,7 +27,7 @@ def store():
 
 
 def lengths(case):
-    return [episode.length for episode in case.episodes]
+    return [scene.name for scene in case.scenes]
 
 
 def ended(space, case, verdict="valid"):
@@ -46,16 +46,16 @@ def voter_and_rivals(verdict):
 
 def test_the_first_minute_has_each_fault_and_a_contest(store):
     case = RandomCases(store, 0, Progress()).next_case(54, may_be_heavy=True)
-    assert {name for episode in case.episodes for name in episode.names} >= set(store.faults)
+    assert {name for scene in case.scenes for name in scene.names} >= set(store.faults)
     assert "contest" in lengths(case)
-    brief = {name for episode in case.episodes if episode.length == "brief" for name in episode.names}
+    brief = {name for scene in case.scenes if scene.name == "brief" for name in scene.names}
     assert "kill" in brief
     assert set(case.plan(store).unclaimed) == {"slow", *brief}
 
 
 def test_a_node_that_has_caught_up_is_restarted_in_the_first_case(store):
     (case,) = first_cases(store, 1)
-    mains = [episode.names[0] for episode in case.episodes]
+    mains = [scene.names[0] for scene in case.scenes]
     assert mains[2:8] == ["partition", "partition", "partition", "blackout", "partition", "blackout"]
 
 
@@ -64,14 +64,14 @@ def test_the_second_case_has_the_smallest_thresholds_and_the_failovers():
     assert not first.settings
     assert second.settings == {"snapshot_count": 100}
     assert "brief leaders" in lengths(second)
-    assert ["others", "leader"] in [[fault.target for fault in each.faults] for each in second.episodes]
+    assert ["others", "leader"] in [[fault.target for fault in each.faults] for each in second.scenes]
 
 
 @pytest.mark.needs("iptables")
 def test_the_second_case_loses_replies_since_the_first_may_find_no_time_for_that(store):
     source = RandomCases(store, 0, Progress())
     _, second = (source.next_case(50, may_be_heavy=True) for _ in range(2))
-    assert ["lost-reply"] in [episode.names for episode in second.episodes]
+    assert ["lost-reply"] in [scene.names for scene in second.scenes]
 
 
 def test_a_pass_needs_a_long_outage_and_gets_it_in_the_fourth_run(store):
@@ -87,7 +87,7 @@ def test_a_pass_needs_a_long_outage_and_gets_it_in_the_fourth_run(store):
 def test_a_pass_needs_a_contest_and_a_variation(store):
     varied = replace(store, variations={"bug": [False]})
     first, *others = (replace(case, settings={}) for case in first_cases(varied, 4))
-    first = replace(first, episodes=tuple(each for each in first.episodes if each.length != "contest"))
+    first = replace(first, scenes=tuple(each for each in first.scenes if each.name != "contest"))
     reason = verdict_after(varied, [first, *others])["reason"]
     assert "a contested election, nor one of its `variations`." in reason
 

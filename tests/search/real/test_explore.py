@@ -73,9 +73,9 @@ def test_sixty_cases_try_each_choice(etcd):
 
 
 @pytest.mark.slow
-def test_a_node_joins_after_the_other_faults_of_its_episode(etcd):
-    for episode in (episode for case in cases(etcd, 100) for episode in case.episodes):
-        faults = [each for each in episode.faults if each.fault not in etcd.system.maintenance_tasks]
+def test_a_node_joins_after_the_other_faults_of_its_scene(etcd):
+    for scene in (scene for case in cases(etcd, 100) for scene in case.scenes):
+        faults = [each for each in scene.faults if each.fault not in etcd.system.maintenance_tasks]
         for change in (each for each in faults if each.fault == "membership"):
             assert change is max(faults, key=lambda each: each.planned_end)
 
@@ -83,7 +83,7 @@ def test_a_node_joins_after_the_other_faults_of_its_episode(etcd):
 @pytest.mark.needs("iptables")
 @pytest.mark.slow
 def test_only_a_silent_connection_is_struck_for_long(etcd):
-    mains = [episode.faults[0] for case in cases(etcd, 100) for episode in case.episodes]
+    mains = [scene.faults[0] for case in cases(etcd, 100) for scene in case.scenes]
     long = [main for main in mains if main.fault in ("lost-reply", "connection-reset") and main.lasts > 5]
     assert {main.parameters.get("silent") for main in long} == {True}
 
@@ -92,13 +92,13 @@ def test_an_outage_lasts_longer_where_the_cluster_is_slow(etcd):
     generator = CaseGenerator(etcd, 0)
     generator.throughput = 200.0
     made = [generator.fresh() for _ in range(6)]
-    assert [(case.is_heavy, case.episodes[0].faults[0].lasts) for case in made][-1] == (True, 50.0)
+    assert [(case.is_heavy, case.scenes[0].faults[0].lasts) for case in made][-1] == (True, 50.0)
 
 
 @pytest.mark.slow
 def test_no_fault_waits_for_a_leader_while_a_majority_is_hit(etcd):
-    episodes = [episode for case in cases(etcd, 100) for episode in case.episodes]
-    later = [fault for each in episodes if each.faults[0].target == "majority" for fault in each.faults[1:]]
+    scenes = [scene for case in cases(etcd, 100) for scene in case.scenes]
+    later = [fault for each in scenes if each.faults[0].target == "majority" for fault in each.faults[1:]]
     assert later
     assert "leader" not in [each.target for each in later]
 
@@ -107,8 +107,8 @@ def test_no_fault_waits_for_a_leader_while_a_majority_is_hit(etcd):
 def test_each_fault_comes_on_each_role_before_any_is_repeated_there():
     space = open_space(RunOptions(QUEUE, on="local", faults=("kill", "pause")))
     for seed in range(10):
-        episodes = [episode for case in cases(space, 4, seed) for episode in case.episodes]
-        firsts = {(episode.faults[0].fault, episode.faults[0].target.split()[-1]) for episode in episodes[:4]}
+        scenes = [scene for case in cases(space, 4, seed) for scene in case.scenes]
+        firsts = {(scene.faults[0].fault, scene.faults[0].target.split()[-1]) for scene in scenes[:4]}
         assert len(firsts) == 4
 
 
@@ -119,9 +119,7 @@ def test_workers_get_no_load_that_would_only_be_a_backlog():
 @pytest.mark.costly
 def test_the_only_node_is_not_left_down_for_long():
     space = open_space(RunOptions(f"{TOY}:Toy", nodes="1", faults=("kill", "pause")))
-    mains = {
-        (episode.faults[0].fault, episode.length) for case in cases(space, 20) for episode in case.episodes
-    }
+    mains = {(scene.faults[0].fault, scene.name) for case in cases(space, 20) for scene in case.scenes}
     assert ("pause", "long") in mains
     assert ("kill", "long") not in mains
 
@@ -328,9 +326,9 @@ def test_a_search_of_an_application_opens_with_dense_strikes_and_later_ones_vary
 @pytest.mark.costly
 def test_no_pause_is_planned_while_its_node_may_be_dead():
     space = open_space(RunOptions("etcd", faults=("kill", "pause")))
-    episodes = {tuple(episode.names) for case in cases(space, 30) for episode in case.episodes}
-    assert ("pause", "kill") in episodes
-    assert ("kill", "pause") not in episodes
+    scenes = {tuple(scene.names) for case in cases(space, 30) for scene in case.scenes}
+    assert ("pause", "kill") in scenes
+    assert ("kill", "pause") not in scenes
 
 
 def test_an_aimed_fault_is_within_the_fault_model():

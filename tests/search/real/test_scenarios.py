@@ -41,8 +41,8 @@ def test_the_first_fault_of_a_search_restarts_all_nodes(system, fault):
 
 @pytest.mark.costly
 def test_a_blackout_comes_with_maintenance_and_with_other_faults(etcd):
-    episodes = [episode for case in first_cases(etcd, 60) for episode in case.episodes]
-    company = {name for episode in episodes if "blackout" in episode.names for name in episode.names}
+    scenes = [scene for case in first_cases(etcd, 60) for scene in case.scenes]
+    company = {name for scene in scenes if "blackout" in scene.names for name in scene.names}
     assert company & {*etcd.tasks}
     assert company - {"blackout", *etcd.tasks}
 
@@ -55,9 +55,9 @@ def test_the_fifth_case_asks_a_leader_that_is_cut_off_and_then_restarts_the_node
 
 
 def test_a_run_replaces_several_nodes_among_other_faults(etcd, cases):
-    changes = [[episode for episode in case.episodes if episode.names[0] == "membership"] for case in cases]
+    changes = [[scene for scene in case.scenes if scene.names[0] == "membership"] for case in cases]
     assert max(map(len, changes)) >= 4
-    company = {name for episodes in changes for episode in episodes for name in episode.names}
+    company = {name for scenes in changes for scene in scenes for name in scene.names}
     assert company - {"membership", *etcd.tasks}
 
 
@@ -70,15 +70,15 @@ def test_the_disks_of_all_nodes_fail_at_once_and_each_node_runs_on(etcd, cases):
 
 
 def test_cases_with_weather_vary_like_the_others(etcd, cases):
-    weather = [case for case in cases if case.is_dense and case.episodes[0].names[0] in etcd.weather]
+    weather = [case for case in cases if case.is_dense and case.scenes[0].names[0] in etcd.weather]
     assert any(case.settings for case in weather)
     assert len({case.workload for case in weather}) > 1
-    assert any({*case.episodes[0].names} & {*etcd.tasks} for case in weather)
-    assert all(len(case.episodes) > 1 for case in weather)
+    assert any({*case.scenes[0].names} & {*etcd.tasks} for case in weather)
+    assert all(len(case.scenes) > 1 for case in weather)
 
 
 def test_the_sixth_case_is_a_storm_of_many_short_faults(etcd, cases):
-    (storm,) = cases[5].episodes
+    (storm,) = cases[5].scenes
     disruptions = [fault for fault in storm.faults if fault.fault not in etcd.tasks]
     assert len(disruptions) >= 5
     assert max(fault.lasts for fault in disruptions) < etcd.system.recovery
@@ -101,7 +101,7 @@ def test_the_further_clients_of_a_heavy_load_come_with_more_patience(etcd, cases
 
 
 def test_scenarios_and_storms_do_not_crowd_out_long_outages(cases):
-    outages = [case.seed for case in cases if case.episodes[0].length == "outage"]
+    outages = [case.seed for case in cases if case.scenes[0].name == "outage"]
     assert (outages[0], len(outages)) == (3, 3)
 
 
@@ -113,7 +113,7 @@ def test_each_of_these_cases_can_be_run(etcd, cases):
 
 
 def test_the_first_case_wakes_a_paused_leader_that_is_still_cut_off(cases):
-    cut, pause = next(each.faults for each in cases[0].episodes if each.names == ["partition", "pause"])
+    cut, pause = next(each.faults for each in cases[0].scenes if each.names == ["partition", "pause"])
     assert (cut.parameters, pause.target) == ({"shape": "leader-alone"}, "cut-off")
     assert cut.instant < pause.instant < cut.instant + 0.1
     assert pause.planned_end < cut.planned_end - 1

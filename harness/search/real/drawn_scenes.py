@@ -1,4 +1,4 @@
-"""Draws episodes, the groups of overlapping faults of which a case on real processes consists.
+"""Draws scenes, the groups of overlapping faults of which a case on real processes consists.
 
 Several groups are drawn at random. The one is taken whose combinations of fault, target, length, accompanying
 faults and load were tried least. That is combinatorial testing, as in AETG (Cohen et al. 1997).
@@ -20,12 +20,13 @@ from ...faults.crash_points import FAILING_SECONDS, MIN_RUN_ON_FRACTION
 from ...faults.kinds.disk import DiskError, FullDisk
 from ...faults.kinds.process import Blackout, Kill, Pause, PowerCut
 from ...faults.plan import PlannedFault
+from ...faults.scenes.scene import ALONE_SECONDS, Scene
 from ...servers.faults.administration import Maintenance
-from .cases import Episode, RealCase
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from .cases import RealCase
     from .space import RealSpace
 
 LENGTHS = {"blink": (0.05, 0.12), "short": (0.2, 0.6), "long": (1.2, 2.0)}
@@ -40,11 +41,9 @@ LONG_BONUS = 0.5
 
 A long fault has the effects of a short one, and more.
 """
-ALONE_SECONDS = 0.6
-"""The seconds for which a fault is on before an overlapping one may begin."""
 
 
-class EpisodeGenerator:
+class SceneGenerator:
     """Draws the groups of faults of one search, and counts which combinations it has used."""
 
     def __init__(self, space: RealSpace, seed: int) -> None:
@@ -59,21 +58,21 @@ class EpisodeGenerator:
         """Draw which maintenance tasks, such as compaction, a case has. Untried ones are always included."""
         return [name for name in self._tasks if self._random.random() < 0.4 or not self._tried["fault", name]]
 
-    def _least_tried(self, case: RealCase, tasks: Sequence[str], seconds: float) -> Episode:
+    def _least_tried(self, case: RealCase, tasks: Sequence[str], seconds: float) -> Scene:
         untried = [name for name in self._main_faults if not self._tried["fault", name]]
 
-        def novelty(episode: Episode) -> tuple[bool, bool, bool, float]:
-            scores = [1 / (1 + self._tried[choice]) for choice in islice(combinations(case, episode), 4)]
-            bonus = LONG_BONUS * scores[1] if episode.length == "long" else 0.0
-            is_new = any(not self._tried[choice] for choice in (*_pairs(episode), *_series(episode)))
-            on_new_role = not untried and not self._tried[_on_role(episode)]
-            return episode.seconds <= seconds, on_new_role, is_new and not untried, sum(scores) + bonus
+        def novelty(scene: Scene) -> tuple[bool, bool, bool, float]:
+            scores = [1 / (1 + self._tried[choice]) for choice in islice(combinations(case, scene), 4)]
+            bonus = LONG_BONUS * scores[1] if scene.name == "long" else 0.0
+            is_new = any(not self._tried[choice] for choice in (*_pairs(scene), *_series(scene)))
+            on_new_role = not untried and not self._tried[_on_role(scene)]
+            return scene.seconds <= seconds, on_new_role, is_new and not untried, sum(scores) + bonus
 
-        best = max((self._random_episode(case, tasks, untried) for _ in range(CANDIDATES)), key=novelty)
+        best = max((self._random_scene(case, tasks, untried) for _ in range(CANDIDATES)), key=novelty)
         self._tried.update(combinations(case, best))
         return best
 
-    def _random_episode(self, case: RealCase, tasks: Sequence[str], among: Sequence[str]) -> Episode:
+    def _random_scene(self, case: RealCase, tasks: Sequence[str], among: Sequence[str]) -> Scene:
         name = self._random.choice(among or self._main_faults)
         length = self._random.choice(list(LENGTHS))
         main = self.fault(case, name, 0.0, self.seconds_of(length))
@@ -83,7 +82,7 @@ class EpisodeGenerator:
         if length == "long" and (resets or self._takes_all_down(case, name)):
             length = "short"
             main = structs.replace(main, lasts=round(self.seconds_of("short"), 3))
-        return self._episode(case, main, length, [task for task in tasks if task != name])
+        return self._scene(case, main, length, [task for task in tasks if task != name])
 
     def _takes_all_down(self, case: RealCase, name: str) -> bool:
         fault = self.space.faults[name]
@@ -98,7 +97,7 @@ class EpisodeGenerator:
         seconds = unit * self._random.uniform(*LENGTHS[length])
         return min(max(seconds, SHORTEST_SECONDS), LONGEST_SECONDS)
 
-    def _episode(self, case: RealCase, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
+    def _scene(self, case: RealCase, main: PlannedFault, length: str, tasks: Sequence[str]) -> Scene:
         """Return a group of overlapping faults that is built around the fault `main`.
 
         Up to two further faults are added, each of which ends later than the one before it. The maintenance
@@ -126,7 +125,7 @@ class EpisodeGenerator:
         for name in tasks:
             at = random.uniform(0, min(main.lasts / 2, ALONE_SECONDS))
             faults.append(self.fault(case, name, at, max(ends - at, 0.6 * recovery)))
-        return Episode(tuple(faults), length, at_crash_points)
+        return Scene(tuple(faults), length, at_crash_points)
 
     def _pauses_the_dead(self, later: PlannedFault, earlier: PlannedFault) -> bool:
         """Return whether a pause may fall on a node that is down, where it would test nothing."""
@@ -184,24 +183,24 @@ class EpisodeGenerator:
         return PlannedFault("", name, round(lasts, 3), round(at, 3), target=target, parameters=parameters)
 
 
-def combinations(case: RealCase, episode: Episode) -> Iterator[tuple[object, ...]]:
+def combinations(case: RealCase, scene: Scene) -> Iterator[tuple[object, ...]]:
     """Yield the combinations of fault, target, length and load that a group of faults tries.
 
     The search aims to try each combination at least once.
     """
-    main, *company = episode.faults
+    main, *company = scene.faults
     stalls = main.lasts in main.parameters.values()
-    how = (main.target, main.parameters.get("shape"), stalls, episode.at_crash_points)
+    how = (main.target, main.parameters.get("shape"), stalls, scene.at_crash_points)
     yield case.workload, main.fault
-    yield case.workload, main.fault, episode.length, *how
-    yield case.workload, main.fault, episode.length, case.is_heavy, *sorted(case.settings)
+    yield case.workload, main.fault, scene.name, *how
+    yield case.workload, main.fault, scene.name, case.is_heavy, *sorted(case.settings)
     yield case.workload, main.fault, frozenset(fault.fault for fault in company)
-    yield from (("fault", name) for name in episode.names)
-    yield from (_on_role(episode), *_pairs(episode), *_series(episode))
+    yield from (("fault", name) for name in scene.names)
+    yield from (_on_role(scene), *_pairs(scene), *_series(scene))
 
 
-def _on_role(episode: Episode) -> tuple[object, ...]:
-    main = episode.faults[0]
+def _on_role(scene: Scene) -> tuple[object, ...]:
+    main = scene.faults[0]
     return "role", main.fault, _role_of(main)
 
 
@@ -211,9 +210,9 @@ def _role_of(entry: PlannedFault) -> str:
     return ""
 
 
-def _series(episode: Episode) -> list[tuple[object, ...]]:
-    return [("series", *episode.names)] if episode.at_crash_points else []
+def _series(scene: Scene) -> list[tuple[object, ...]]:
+    return [("series", *scene.names)] if scene.at_crash_points else []
 
 
-def _pairs(episode: Episode) -> list[tuple[object, ...]]:
-    return [("pair", frozenset(pair)) for pair in subsets(episode.names, 2)]
+def _pairs(scene: Scene) -> list[tuple[object, ...]]:
+    return [("pair", frozenset(pair)) for pair in subsets(scene.names, 2)]
