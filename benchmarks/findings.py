@@ -42,7 +42,7 @@ def failures(system: str, bug: str) -> Iterator[Fingerprint]:
         case = draw(space, seed)
         resolved = resolve(case)
         if violations := assess(resolved, simulate(case, resolved)).violations:
-            yield fingerprint(system, [violation.to_json() for violation in violations])
+            yield fingerprint(system, violations)
 
 
 def main() -> int:

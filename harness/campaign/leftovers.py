@@ -106,7 +106,7 @@ def _record_replay(run: RunResult, campaign: Path, store: Path) -> None:
 
 
 def _with_findings(run: RunResult, verdict: StoredVerdict) -> RunResult:
-    found = fingerprints(run.system, verdict.violations_as_json())
+    found = fingerprints(run.system, verdict.found)
     return run.with_verdict(verdict, *(fingerprint.id for fingerprint in found))
 
 

@@ -112,7 +112,7 @@ def is_series_of_passes(verdict: StoredVerdict) -> bool:
 
 
 def findings_in(finding: Finding, verdict: StoredVerdict) -> list[str]:
-    return [found.id for found in fingerprints(finding.system, verdict.violations_as_json())]
+    return [found.id for found in fingerprints(finding.system, verdict.found)]
 
 
 def shows(finding: Finding, verdict: StoredVerdict) -> bool:

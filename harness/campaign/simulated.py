@@ -81,5 +81,5 @@ def simulate_one(
         if store is not None:
             shutil.rmtree(store, ignore_errors=True)
         return replace(run, findings=made.findings, not_stored="the disk of the store has too little room")
-    found = fingerprint(run.system, verdict.to_json()["violations"])
+    found = fingerprint(run.system, verdict.violations)
     return replace(run, findings=made.findings, reason=found.sentence, where=str(directory.path))

@@ -120,7 +120,7 @@ def _on_processes(
     directory = RunDirectory(path)
     seconds = options["seconds"] or real_search.DEFAULT_TIME
     kind = violated(directory, finding.kind if finding else None)
-    shown_by_run = [each.to_json() for each in directory.read_verdict().violations if each.kind == kind]
+    shown_by_run = [each for each in directory.read_verdict().found if each.kind == kind]
     wanted = finding or fingerprint("", shown_by_run)
     with (
         real_revisions(directory, options["build"]) as revisions,

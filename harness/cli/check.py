@@ -124,7 +124,7 @@ def _as_json(verdict: Verdict) -> str:
 def _as_text(verdict: Verdict) -> str:
     from ..report.verdict import render_verdict
 
-    document = with_context(verdict)
+    document = with_context(verdict).stored
     cycles = []
     if is_verbose() and verdict.violations and verdict.history is not None:
         from ..report.explanation import further_cycles

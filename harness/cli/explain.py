@@ -88,8 +88,8 @@ def explain(
     def show(verdict: Verdict) -> str:
         document = verdict.to_json()
         if json_output:
-            return json.dumps({**document, "explanation": paragraph(document)}, default=str)
-        return render_explanation(with_context(verdict), verdict.history, verdict.certificate)
+            return json.dumps({**document, "explanation": paragraph(verdict.stored)}, default=str)
+        return render_explanation(with_context(verdict).stored, verdict.history, verdict.certificate)
 
     asked = CheckOptions(**options)
     run = without_latest(file)

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from ..backends.hosts.inventory import NamedHost
     from ..runner.prepare import Prepared
     from ..store.directory import RunDirectory
+    from ..store.stored_verdict import Repetitions
     from ..verdict import Verdict
 
 
@@ -99,7 +100,7 @@ def run(
     say = (lambda text: click.echo(f"\n{text}", err=True)) if leave_running else None
     verdicts = []
     for verdict in run_series(asked, runs, store, console(), fail_fast=fail_fast, leave_running=say):
-        show_verdict(verdict.to_json(), json_output=json_output)
+        show_verdict(verdict, json_output=json_output)
         verdicts.append(verdict)
         write_junit_if_asked([each.to_json() for each in verdicts])
     if runs == 1:
@@ -133,19 +134,21 @@ def show_run(
     from ..commands.run import run_with_progress
 
     verdict, directory = run_with_progress(prepared, store, console(), fail_fast=fail_fast)
-    show_verdict(verdict.to_json(), json_output=json_output)
+    show_verdict(verdict, json_output=json_output)
     return verdict, directory
 
 
-def show_verdict(document: dict[str, Any], *, json_output: bool) -> None:
-    """Print a verdict, given in its JSON form."""
+def show_verdict(verdict: Verdict, *, json_output: bool, repetitions: Repetitions | None = None) -> None:
+    """Print a verdict. With `repetitions`, it stands for a series of replays."""
+    from msgspec.structs import replace
+
     from ..report.tested import without_known_values
     from ..report.verdict import render_verdict
-    from ..store.stored_verdict import StoredVerdict
-    from ..support.documents import typed
+    from ..support.typed_json import to_json
 
     if json_output:
-        emit(json.dumps(document, default=str))
+        more = {"regression": to_json(repetitions)} if repetitions else {}
+        emit(json.dumps(verdict.to_json() | more, default=str))
     else:
-        verdict = typed(StoredVerdict, document)
-        emit(render_verdict(verdict if is_verbose() else without_known_values(verdict), verbose=is_verbose()))
+        shown = replace(verdict.stored, regression=repetitions)
+        emit(render_verdict(shown if is_verbose() else without_known_values(shown), verbose=is_verbose()))

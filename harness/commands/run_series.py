@@ -60,9 +60,8 @@ def _has_new_failure(verdict: Verdict, prepared: Prepared, store: Path) -> bool:
     if verdict.valid is not False:
         return False
     marks = Marks.of_store(store)
-    violations = [violation.to_json() for violation in verdict.violations]
     findings = marks.findings_in(
-        prepared.resolved.system.name, violations, prepared.spec.faults, prepared.configuration
+        prepared.resolved.system.name, verdict.violations, prepared.spec.faults, prepared.configuration
     )
     return not all(marks.is_known(finding.id, finding.former_ids) for finding in findings)
 

@@ -95,12 +95,12 @@ def _describe_notes(
     ]
 
 
-def first_seen(violation: Mapping[str, Any], context: Mapping[str, Any]) -> float | None:
+def first_seen(violation: Violation, context: Mapping[str, Any]) -> float | None:
     """Return the time of the latest operation or note in a violation's evidence, in seconds of the run.
 
     If there is none, return the time that the evidence itself states, or else None.
     """
-    evidence = violation.get("evidence", {})
+    evidence = violation.evidence
     positions = {
         op["position"] for name in ("operations", "cited_operations") for op in evidence.get(name, ())
     }

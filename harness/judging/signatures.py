@@ -60,7 +60,7 @@ def read_shrunk(directory: RunDirectory) -> dict[str, Any]:
     return directory.read(SHRUNK)["kinds"] if (directory.path / SHRUNK).exists() else {}
 
 
-def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]) -> str | None:
+def hidden_shape(violations: Sequence[Violation], known: Collection[str]) -> str | None:
     """Find among a run's violations a new bug that a known one hides, and return its shape or None.
 
     A shape is a few words that identify a bug from run to run, such as "read nothing". A run is filed under
@@ -72,14 +72,14 @@ def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]
     of_same_kind = [
         violation
         for violation in violations
-        if violation["kind"] == first["kind"] and violation["evidence"].get(SIGNATURE)
+        if violation.kind == first.kind and violation.evidence.get(SIGNATURE)
     ]
     if not of_same_kind or grouped_shape(of_same_kind[0]) not in known:
         return None
     # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
     known_culprits = {"", *map(blamed_in, known)}
     new_ones = (other for other in of_same_kind if blamed_in(grouped_shape(other)) not in known_culprits)
-    return min((other["evidence"][SIGNATURE]["shape"] for other in new_ones), key=len, default=None)
+    return min((other.evidence[SIGNATURE]["shape"] for other in new_ones), key=len, default=None)
 
 
 def signed(

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from msgspec import UNSET, UnsetType, field
 
-from splitbrain.checkers.result import Valid
+from splitbrain.checkers.result import Valid, Violation
 
 from ..errors import UNKNOWN
 from ..search.extent import Reached
@@ -57,7 +57,7 @@ class SummarisedFinding(DescribedFinding, frozen=True, kw_only=True):
     @property
     def heading(self) -> str:
         """The finding's title. For a summary of an earlier release, it is made from the violation's kind."""
-        return printable(capitalized(self.title or title_of({"kind": self.kind})))
+        return printable(capitalized(self.title or title_of(Violation(self.kind, ""))))
 
     @property
     def change(self) -> str:

@@ -15,8 +15,6 @@ from splitbrain.checkers.verifier.models import MODELS
 from splitbrain.checkers.verifier.workloads.check import WORKLOADS
 
 from ..store.evidence import StoredViolation
-from ..store.stored_verdict import StoredVerdict
-from ..support.documents import Json, typed
 from ..verdict import Cause
 from .story.build import story_of
 from .text import GAP, as_json, plural, printable, shorten, terminal_width, wrap
@@ -28,6 +26,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from splitbrain.histories import History
+
+    from ..store.stored_verdict import StoredVerdict
 
 MAX_PARAGRAPH_STEPS = 4
 """An explanation of more sentences than this is cut to its last two in the paragraph."""
@@ -42,12 +42,11 @@ OWN_MODEL = "`splitbrain verify` can't re-check this verdict: it supports only t
 LIMIT_ADVICE = "A higher limit (--time-limit, --max-memory) may help."
 
 
-def paragraph(verdict: StoredVerdict | Json, *, with_proof: bool = True) -> str:
+def paragraph(verdict: StoredVerdict, *, with_proof: bool = True) -> str:
     """Summarise a verdict in one paragraph: the contradiction, the proof, or why it is undecided.
 
     With `with_proof`, a pass also names its certificate.
     """
-    verdict = typed(StoredVerdict, verdict)
     if verdict.valid is True:
         weaker = [check.checker for check in verdict.checks if check.checker in WEAKER_CHECKERS]
         proof = [where_the_proof_is(verdict)] if with_proof else []
@@ -64,7 +63,7 @@ def paragraph(verdict: StoredVerdict | Json, *, with_proof: bool = True) -> str:
 
 
 def render_explanation(
-    verdict: StoredVerdict | Json,
+    verdict: StoredVerdict,
     history: History | None = None,
     proof: Mapping[str, Any] | None = None,
     *,
@@ -72,7 +71,6 @@ def render_explanation(
     colour: bool | None = None,
 ) -> str:
     """Return a verdict with its whole evidence. `history` and `proof` show the order of a valid history."""
-    verdict = typed(StoredVerdict, verdict)
     width = terminal_width() if width is None else width
     tested = [*what_was_tested(verdict, width, verbose=False), *limits(verdict, width, verbose=False)]
     if verdict.violations:
@@ -92,11 +90,11 @@ def render_explanation(
     return joined([[*head, *indented(tested)], order, _proof_lines(verdict, width)])
 
 
-def further_cycles(verdict: StoredVerdict | Json, history: History, width: int) -> list[str]:
+def further_cycles(verdict: StoredVerdict, history: History, width: int) -> list[str]:
     """Return lines on further transaction anomalies, beyond the one example of each type in the verdict."""
     from .witness.further import SECONDS_IF_ASKED, anomalies_of
 
-    anomalies = anomalies_of(typed(StoredVerdict, verdict), history, SECONDS_IF_ASKED)
+    anomalies = anomalies_of(verdict, history, SECONDS_IF_ASKED)
     lines = []
     if anomalies:
         for violation in anomalies.further:
@@ -121,9 +119,8 @@ def _proof_lines(verdict: StoredVerdict, width: int) -> list[str]:
     ]
 
 
-def where_the_proof_is(verdict: StoredVerdict | Json) -> str:
+def where_the_proof_is(verdict: StoredVerdict) -> str:
     """Say where the certificate is, or how to get it."""
-    verdict = typed(StoredVerdict, verdict)
     file = verdict.run or verdict.file
     certificates = [check.certificate for check in verdict.checks if check.certificate]
     if verdict.model not in ("", *MODELS, *WORKLOADS, PREDICATES):

@@ -100,7 +100,7 @@ def render_campaign(
     found = wrap(f"Found with {_seeds(worst.seeds, worst.runs)}.", width)
     for other in others:
         sentence = (
-            f"Also found with {_seeds(other.seeds, other.runs)}: {title_of(other.to_json())}. {other.summary}"
+            f"Also found with {_seeds(other.seeds, other.runs)}: {title_of(other.found)}. {other.summary}"
         )
         found += wrap(sentence, width, rest=GAP)
         if other.file not in (None, worst.file):

@@ -34,7 +34,7 @@ def write_history_report(path: Path, options: CheckOptions) -> tuple[Path, dict[
     if verdict.history is None:
         raise UsageError(verdict.reason)
     target = path / REPORT if path.is_dir() else path.with_name(f"{path.name}.{REPORT}")
-    document = with_context(verdict)
+    placed = with_context(verdict)
     refuse_foreign(target, PAGE)
-    replace_file(target, render_page(document, verdict.history, verdict.certificate))
-    return target, document
+    replace_file(target, render_page(placed.stored, verdict.history, verdict.certificate))
+    return target, placed.to_json()

@@ -119,7 +119,7 @@ def _message(verdict: ReportedVerdict) -> str:
     violations = verdict.violations
     titles = "; ".join(dict.fromkeys(found.title for found in violations if found.title))
     heading = capitalized(titles) or title_of_run(
-        [found.to_json() for found in violations if found.fields is not None]
+        [each.found for each in violations if each.fields is not None]
     )
     return f"{heading}. {verdict.reason}" if heading else str(verdict.reason)
 

@@ -17,8 +17,6 @@ from splitbrain.checkers.values import listed
 from splitbrain.systems.properties import of_kind
 
 from ..spec.run_spec import settled_at
-from ..store.stored_verdict import StoredVerdict
-from ..support.documents import Json, typed
 from .history_data import MICROSECOND, differences, pack, pack_texts
 from .narrative.faults_and_notes import STARTED
 from .text import printable, shorten
@@ -32,6 +30,7 @@ if TYPE_CHECKING:
 
     from ..spec.mishaps import LateMessage, Mishaps
     from ..spec.run_spec import RunSpec
+    from ..store.stored_verdict import StoredVerdict
 
 MAX_NOTES = 100_000
 """The most notes in a page. A run can have a hundred notes for each operation."""
@@ -41,7 +40,7 @@ MAX_TYPES = 3
 
 
 def lanes(
-    verdict: StoredVerdict | Json,
+    verdict: StoredVerdict,
     notes: Mapping[str, Sequence[NodeNote]],
     leaders: Mapping[str, Leader],
     ended: int,
@@ -51,7 +50,6 @@ def lanes(
     Each has its name and its spans [begin, end, kind, text], in which a fault was on, or a node led, was
     down, was cut off or stayed behind.
     """
-    verdict = typed(StoredVerdict, verdict)
     on: dict[str, list[list[Any]]] = defaultdict(list)
     down: dict[str, list[list[Any]]] = defaultdict(list)
     cut_off: dict[str, list[list[Any]]] = defaultdict(list)

@@ -111,7 +111,7 @@ def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
     ]
     rest = f"; it has {plural(len(every), 'script')}, as --verbose does" if len(shown) < len(every) else ""
     ending = [
-        *headline(survey.verdict.to_json(), width),
+        *headline(survey.verdict.stored, width),
         *(line for each in survey.remarks for line in wrap(each, width, f"{GAP}remark: ", 2 * GAP)),
         f"page:   {page}{rest}",
     ]
@@ -122,7 +122,7 @@ def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
 
 def render_witness_run(verdict: Verdict, script: Script) -> str:
     """Return as text the SQL script of an anomaly that was replayed, followed by the replay's verdict."""
-    ending = [*headline(verdict.to_json(), terminal_width()), f"run:    {verdict.run}"]
+    ending = [*headline(verdict.stored, terminal_width()), f"run:    {verdict.run}"]
     return joined([[as_text(script)], ending])
 
 

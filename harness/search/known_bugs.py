@@ -348,6 +348,6 @@ class _Experiments:
 
     def _fails(self, case: RunSpec) -> bool:
         resolved = resolve(case)
-        violations = [found.to_json() for found in assess(resolved, simulate(case, resolved)).violations]
+        violations = assess(resolved, simulate(case, resolved)).violations
         shown = all_fingerprints(resolved.system.name, violations)
         return any((found.id, found.symptom) in self._wanted for found in shown)

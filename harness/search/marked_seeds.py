@@ -136,7 +136,7 @@ class MarkedSeeds(NamedTuple):
             outcome = simulate(case, resolved)
         except StuckError:
             return OTHER
-        violations = [violation.to_json() for violation in assess(resolved, outcome).violations]
+        violations = assess(resolved, outcome).violations
         found = self.marks.findings_in(resolved.system.name, violations, case.faults, self.settings)
         if found:
             return FAILS if any(finding.id == self.finding for finding in found) else OTHER

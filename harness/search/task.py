@@ -220,7 +220,7 @@ def summarise(
     settings = configuration_of(resolved.system, case.settings)
 
     def findings_in(judged: JudgedRun) -> tuple[str, ...]:
-        violations = [violation.to_json() for violation in judged.assessment.violations]
+        violations = judged.assessment.violations
         findings = marks.findings_in(resolved.system.name, violations, judged.outcome.case.faults, settings)
         return tuple(finding.id for finding in findings)
 

@@ -112,7 +112,7 @@ class Assessment:
 
     def fingerprint(self, system: str) -> Fingerprint:
         """Return what identifies the run's bug from run to run, or `NOTHING` if there is no violation."""
-        violations = [violation.to_json() for violation in self.violations]
+        violations = self.violations
         return fingerprint(system, violations) if violations else NOTHING
 
 

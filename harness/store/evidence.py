@@ -16,6 +16,8 @@ from functools import cached_property
 from msgspec import UNSET, ValidationError, convert, field
 from msgspec.structs import fields, replace
 
+from splitbrain.checkers.result import Violation
+
 from ..support.documents import Document
 
 
@@ -232,9 +234,10 @@ class StoredViolation(Document, frozen=True, kw_only=True, dict=True):
             theirs = min(positions), max(positions)
         return ours is not None and theirs is not None and max(ours[0], theirs[0]) < min(ours[1], theirs[1])
 
-    def to_json(self) -> dict[str, object]:
-        """Return the violation in the form that `verdict.json` uses, from which findings are made."""
-        return {"kind": self.kind, "summary": self.summary, "evidence": self.fields or {}}
+    @property
+    def found(self) -> Violation:
+        """The violation as its check found it."""
+        return Violation(self.kind, self.summary, self.fields or {})
 
 
 def _fits(name: str, value: object) -> bool:

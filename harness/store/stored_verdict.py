@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from splitbrain.checkers.result import Offer, Valid
+from splitbrain.checkers.result import Offer, Valid, Violation
 
 from ..errors import WORD_OF_CODE, CommandError, exit_code_of, kind_of_error
 from ..migrations.verdicts import old_caveats
@@ -282,9 +282,10 @@ class ReportedVerdict(Conclusion, frozen=True, kw_only=True):
     violations: tuple[StoredViolation, ...] = ()
     context: Context = Context()
 
-    def violations_as_json(self) -> list[dict[str, Any]]:
-        """Return the violations with all their evidence, from which findings are made."""
-        return [violation.to_json() for violation in self.violations]
+    @property
+    def found(self) -> list[Violation]:
+        """The violations as their checks found them, with all their evidence. Findings are made of these."""
+        return [violation.found for violation in self.violations]
 
 
 class StoredVerdict(ReportedVerdict, frozen=True, kw_only=True):
@@ -328,7 +329,7 @@ class StoredVerdict(ReportedVerdict, frozen=True, kw_only=True):
         """The titles of its findings, as a heading. It is empty without a violation."""
         from .findings.fingerprint import title_of_run
 
-        return title_of_run(self.violations_as_json())
+        return title_of_run(self.found)
 
     def remarks_by_kind(self) -> list[str]:
         """Return the remarks, each wrapped in its class (`Aside`, `Caveat` or `Alarm`) if it has one."""

@@ -398,7 +398,7 @@ def _suspect(begun: Mapping[Experiment, Observed], verdict: StoredVerdict) -> Ex
             return experiment
     if not verdict.violations:
         return None
-    moment = first_seen(verdict.violations[0].to_json(), to_json(verdict.context))
+    moment = first_seen(verdict.violations[0].found, to_json(verdict.context))
     if moment is None or moment >= begun[last].began:  # an audit at the end says nothing about the time
         return None
     return next((experiment for experiment in reversed(earlier) if begun[experiment].began <= moment), None)

@@ -116,4 +116,4 @@ def in_words(verdict: Verdict, record: RunRecord) -> str:
     """
     classes = (Path(file.original) for file in record.code if not file.program)
     roots = dict.fromkeys(str(package_of(file)[0]) for file in classes)
-    return render_verdict(verdict.to_json(), width=WIDTH, colour=False, options=allowing(roots))
+    return render_verdict(verdict.stored, width=WIDTH, colour=False, options=allowing(roots))

@@ -90,7 +90,7 @@ def _required(verdict: Verdict, failure: type[NotConsistent]) -> Verdict:
     __tracebackhide__ = True
     if verdict.exit_code == VALID:
         return verdict
-    text = render_explanation(verdict.to_json(), verdict.history, width=WIDTH, colour=False)
+    text = render_explanation(verdict.stored, verdict.history, width=WIDTH, colour=False)
     if verdict.valid is False:
         raise failure(text, next(check for check in verdict.checks if check.valid is False))
     if verdict.exit_code == MISSED:

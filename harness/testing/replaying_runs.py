@@ -81,9 +81,7 @@ def _require_allowed(endpoints: Iterable[str], urls: Sequence[str], directory: R
 def _failure(verdict: Verdict, replayed: RunDirectory) -> SimulationFailure:
     last = RunDirectory(replayed.path if verdict.run is None else Path(verdict.run))
     record = None if is_sql_witness(last.path) else read_record(last)
-    words = (
-        in_words(verdict, record) if record else render_verdict(verdict.to_json(), width=WIDTH, colour=False)
-    )
+    words = in_words(verdict, record) if record else render_verdict(verdict.stored, width=WIDTH, colour=False)
     text = f"The replay of {replayed.path} did not pass.\n{words}"
     if verdict.valid is False:
         kinds = tuple(dict.fromkeys(violation.kind for violation in verdict.violations))

@@ -27,6 +27,7 @@ from splitbrain.store.findings.nights import NIGHTS, Night, read_nights, record_
 from splitbrain.store.findings.shapes import SIGNATURE
 from splitbrain.store.run_journals import RunResult
 from tests.campaign.tin import let_short_nights_pass
+from tests.findings.violations import violations_of
 from tests.fixtures.results import as_summary, printed
 
 NOW = dt.datetime(2026, 11, 21, tzinfo=dt.UTC)
@@ -34,7 +35,7 @@ KNOWN = '[[known]]\n{what}\nuntil = {until}\nwhy = "ticket 12"\n'
 LOST = ({"kind": "LC", "summary": "<b>lost</b>", "evidence": {"notes": [{"kind": "won"}]}},)
 STALE = ({"kind": "LIN", "summary": "stale", "evidence": {}},)
 BOTH = (STALE[0], {"kind": "LIVE", "summary": "silent", "evidence": {}})
-LOST_ID, STALE_ID = (fingerprint("raft", each).id for each in (LOST, STALE))
+LOST_ID, STALE_ID = (fingerprint("raft", violations_of(each)).id for each in (LOST, STALE))
 VALID = {"verdict": "valid"}
 
 
@@ -84,7 +85,7 @@ def keep(store, name, violations, needs):
         "verdict": "invalid",
         "kinds": tuple(each["kind"] for each in violations),
         "findings": tuple(
-            "-".join(filter(None, (one.id, needs))) for one in fingerprints("raft", violations)
+            "-".join(filter(None, (one.id, needs))) for one in fingerprints("raft", violations_of(violations))
         ),
         "where": name,
     }
@@ -254,7 +255,7 @@ def test_a_known_finding_does_not_excuse_another_of_the_same_run(conclude, known
         {"kind": kind, "summary": kind, "evidence": {SIGNATURE: {"shape": kind, "seen": seen}}}
         for seen, kind in enumerate(("CRASH", "LIN"))
     )
-    names = [finding.id for finding in fingerprints("raft", run)][:known]
+    names = [finding.id for finding in fingerprints("raft", violations_of(run))][:known]
     plan = "".join(KNOWN.format(what=f'finding = "{name}"', until="2026-11-21") for name in names)
     summary = conclude(run, VALID, plan=plan)
     assert (summary["exit_code"], len(summary["findings"])) == (code, 2)

@@ -10,6 +10,7 @@ from splitbrain.agent.exits import BACKTRACE, excerpt
 from splitbrain.agent.servers.backtrace import allow_core_dumps, backtrace
 from splitbrain.store.findings.crashes import cause_of
 from splitbrain.store.findings.fingerprint import broader_ids, fingerprint
+from tests.findings.violations import violations_of
 
 C = """#include <assert.h>
 int *table;
@@ -126,7 +127,7 @@ def test_an_error_while_shutting_down_does_not_name_the_crash(lines_between, tit
 
 def test_a_signature_extends_the_old_id_and_keeps_runs_without_faults_apart():
     def finding(**signature):
-        return fingerprint("db", [{"kind": "LIN", "evidence": {"signature": signature}}]).id
+        return fingerprint("db", violations_of([{"kind": "LIN", "evidence": {"signature": signature}}])).id
 
     old = finding()
     stale = finding(shape="get")
@@ -231,7 +232,7 @@ def test_a_failed_boot_has_one_name_wherever_its_logged_copy_interrupts_it():
     logs = ("\n".join([*printed[:at], *logged, *printed[at:], *end]) for at in range(len(printed) + 1))
     (log,) = {"\n".join(excerpt(log)) for log in logs}
     crash = {"kind": "CRASH", "evidence": {"status": "exit status 1", "log": log}}
-    assert fingerprint("rabbitmq", [crash]).title == "crash (BOOT FAILED: error:badarg)"
+    assert fingerprint("rabbitmq", violations_of([crash])).title == "crash (BOOT FAILED: error:badarg)"
 
 
 def test_a_title_has_no_time_zone_or_process_id_but_the_shape_of_stored_ids_stays():

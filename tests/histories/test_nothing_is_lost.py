@@ -79,7 +79,7 @@ def test_a_witness_shows_no_times_where_their_unit_is_unknown(check):
     from splitbrain.report.verdict import render_verdict
 
     verdict = check(HEADER + "a,write,x,1,0,2 / a,write,x,2,3,4 / b,read,x,1,5,6")
-    assert "write 2" in (text := render_verdict(with_context(verdict)))
+    assert "write 2" in (text := render_verdict(with_context(verdict).stored))
     assert "0.000 s" not in text
 
 

@@ -21,6 +21,7 @@ from splitbrain.store.findings import catalog
 from splitbrain.store.findings.fingerprint import fingerprints
 from splitbrain.store.findings.index import Index
 from splitbrain.support.documents import typed
+from tests.findings.violations import violations_of
 
 
 def cut(name, time, *files):
@@ -86,7 +87,7 @@ def test_the_first_violation_in_time_leads_and_each_distinct_one_is_a_finding():
         for found in ([violation("CRASH", 8)], stale)
     ]
     ordered = [found.to_json() for check in first_in_time(checks) for found in check.violations]
-    findings = [(finding.kind, finding.shape) for finding in fingerprints("db", ordered)]
+    findings = [(finding.kind, finding.shape) for finding in fingerprints("db", violations_of(ordered))]
     assert findings == [("LIN", "read"), ("LIN", "list"), ("CRASH", "")]
 
 

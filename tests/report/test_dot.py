@@ -11,6 +11,8 @@ from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import CasRegister
 from splitbrain.histories import build_history
 from splitbrain.report.witness.dot import render_dot
+from splitbrain.store.stored_verdict import StoredVerdict
+from splitbrain.support.documents import typed
 
 
 def _verdict(*values):
@@ -28,7 +30,7 @@ HOSTILE = 'a"b\\c\n</label> %n {x|y} \\N'
 
 
 def test_each_operation_is_a_node_and_the_circle_is_marked():
-    text = render_dot(STALE)
+    text = render_dot(typed(StoredVerdict, STALE))
     lines = text.splitlines()
     assert '    v0_0 [label="write 1\\nprocess 0, position 0"];' in lines
     (read,) = [line for line in lines if line.strip().startswith("v0_4 [")]
@@ -38,25 +40,30 @@ def test_each_operation_is_a_node_and_the_circle_is_marked():
 
 
 def test_several_reasons_for_one_edge_are_one_edge():
-    text = render_dot(_verdict(("write", 1), ("cas", [1, 2]), ("read", 1)))
+    text = render_dot(typed(StoredVerdict, _verdict(("write", 1), ("cas", [1, 2]), ("read", 1))))
     assert text.count("v0_0 -> v0_2 ") == 1
     assert 'label="real-time, overwrites"' in text
 
 
 def test_no_conflicting_operations_are_no_graph():
-    assert render_dot({"violations": []}) is None
-    assert render_dot({"violations": [{"kind": "ES", "summary": "s", "evidence": {"notes": []}}]}) is None
+    assert render_dot(typed(StoredVerdict, {"violations": []})) is None
+    assert (
+        render_dot(
+            typed(StoredVerdict, {"violations": [{"kind": "ES", "summary": "s", "evidence": {"notes": []}}]})
+        )
+        is None
+    )
 
 
 def test_quotes_and_backslashes_are_escaped():
-    text = render_dot(_verdict(("write", HOSTILE), ("write", 2), ("read", HOSTILE)))
+    text = render_dot(typed(StoredVerdict, _verdict(("write", HOSTILE), ("write", 2), ("read", HOSTILE))))
     assert 'write \\"a\\\\\\"b\\\\\\\\c\\\\n' in text
 
 
 @pytest.mark.skipif(shutil.which("dot") is None, reason="needs dot")
 @pytest.mark.parametrize("value", [1, HOSTILE, "é\x1b[2J", ["x", {"y": None}], "\\", '"'])
 def test_graphviz_draws_it(value):
-    text = render_dot(_verdict(("write", value), ("write", 2), ("read", value)))
+    text = render_dot(typed(StoredVerdict, _verdict(("write", value), ("write", 2), ("read", value))))
     done = subprocess.run(["dot", "-Tsvg"], input=text, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     assert done.stderr == ""

@@ -81,7 +81,7 @@ def test_junit_names_the_fault_that_was_on(verdict, tmp_path):
 
 
 def test_the_story_has_the_last_fault_although_an_older_one_is_on(verdict):
-    story = "\n".join(story_of(with_context(verdict)).lines())
+    story = "\n".join(story_of(with_context(verdict).stored).lines())
     assert "partition begins" in story
     assert "kill (n2) ends" in story
 
@@ -101,7 +101,7 @@ def test_steps_without_a_span_are_named_on_both_sides_of_the_violation(tmp_path)
     said = " ".join(str(verdict).split())
     assert "after the step stop-master (n1) at 1.000 s, and before the step start-master (n1) at 20" in said
     assert "under 1 nemesis step" in said  # the second came after the last operation
-    assert story_of(verdict.to_json()).lines()[0].endswith("** the step stop-master (n1)")
+    assert story_of(verdict.stored).lines()[0].endswith("** the step stop-master (n1)")
 
 
 @pytest.mark.parametrize("suffix", ["edn", "jsonl", "csv"])
@@ -111,7 +111,11 @@ def test_the_node_of_an_operation_is_read_in_each_format(suffix, tmp_path):
     file = tmp_path / f"a.{suffix}"
     file.write_text("\n".join([*(f"{head},node" for head in HEADS[suffix]), *lines, ""]))
     verdict = splitbrain.check(file, witness=tmp_path / "page.html")
-    assert [each["node"] for each in with_context(verdict)["context"]["operations"]] == ["db0", "db0", "db1"]
+    assert [each["node"] for each in with_context(verdict).to_json()["context"]["operations"]] == [
+        "db0",
+        "db0",
+        "db1",
+    ]
     data = data_of((tmp_path / "page.html").read_text())
     assert [texts_of(data["nodes"])[number] for number in data["node"]] == ["db0", "db0", "db1"]
 

@@ -16,6 +16,7 @@ from splitbrain.report.issue.markdown import _table_row
 from splitbrain.report.witness.view import WitnessEvent
 from splitbrain.store.findings.fingerprint import fingerprint
 from splitbrain.verdict import Verdict, conclude
+from tests.findings.violations import violations_of
 from tests.histories.record_failures import FOLDER as FAILURES
 from tests.report.test_causes import ISOLATED, done, store, written
 
@@ -37,7 +38,9 @@ def test_the_violation_that_decides_the_finding_leads_and_the_finding_keeps_its_
     verdict = conclude(failed(*violations))
     assert (verdict.violations[0], verdict.reason) == (leading, leading.summary)
     as_checked = [violation.to_json() for violation in violations]
-    assert fingerprint("db", verdict.to_json()["violations"]) == fingerprint("db", as_checked)
+    assert fingerprint("db", violations_of(verdict.to_json()["violations"])) == fingerprint(
+        "db", violations_of(as_checked)
+    )
     assert Verdict.from_json(verdict.to_json()).violations == verdict.violations
 
 

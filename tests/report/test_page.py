@@ -14,6 +14,8 @@ from splitbrain.histories import build_history
 from splitbrain.histories.history import LAST
 from splitbrain.report import history_data
 from splitbrain.report.witness.page import render_page
+from splitbrain.store.stored_verdict import StoredVerdict
+from splitbrain.support.documents import typed
 
 
 class Seen(HTMLParser):
@@ -84,7 +86,7 @@ def _page(lines, *, keyed=False, file="a.jsonl"):
         "checks": [{"checker": "linearizable", "valid": result.valid}],
         "violations": [violation.to_json() for violation in result.violations],
     }
-    return history, render_page(verdict, history, result.certificate)
+    return history, render_page(typed(StoredVerdict, verdict), history, result.certificate)
 
 
 def _calls(*calls, **more):

@@ -13,6 +13,8 @@ from splitbrain.report.story.build import tell
 from splitbrain.report.verdict import render_verdict
 from splitbrain.spec.record import stored_record
 from splitbrain.store.directory import RunDirectory
+from splitbrain.store.stored_verdict import StoredVerdict
+from splitbrain.support.documents import typed
 from tests.report.lost_appends import write_history
 
 SECOND = 10**9
@@ -60,7 +62,9 @@ def test_a_loss_at_another_time_is_another_violation():
         return {"kind": "LIN", "summary": "Lost.", "evidence": {"missed": missed, "missed_by": missed_by}}
 
     for second, is_same in ((loss(5, 30), True), (loss(20, 30), False)):
-        text = render_verdict({"valid": False, "reason": "Lost.", "violations": [loss(2, 10), second]})
+        text = render_verdict(
+            typed(StoredVerdict, {"valid": False, "reason": "Lost.", "violations": [loss(2, 10), second]})
+        )
         assert ("came with this loss" in text) == is_same
 
 
@@ -73,7 +77,7 @@ def test_a_member_that_stays_behind_is_drawn_and_told_up_to_its_peers_last_posit
 
 
 def test_the_terminal_does_not_repeat_the_sentences_of_its_heading():
-    text = render_verdict(VERDICT, width=200)
+    text = render_verdict(typed(StoredVerdict, VERDICT), width=200)
     assert (text.count(STUCK), text.count("It has inherited that claim.")) == (1, 1)
 
 

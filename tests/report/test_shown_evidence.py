@@ -8,6 +8,8 @@ from splitbrain.histories import build_history
 from splitbrain.report.verdict import render_verdict
 from splitbrain.report.witness.labels import value_text
 from splitbrain.report.witness.page import render_page
+from splitbrain.store.stored_verdict import StoredVerdict
+from splitbrain.support.documents import typed
 from splitbrain.verdict import KINDS
 from tests.report.test_page import seen
 
@@ -27,8 +29,10 @@ def outputs(kind, evidence):
     violation = {"kind": kind, "summary": "It broke.", "evidence": evidence}
     verdict = {"valid": False, "reason": "It broke.", "file": "a.jsonl", "violations": [violation]}
     history = build_history([{"process": 0, "type": kind, "f": "read"} for kind in ("invoke", "ok")])
-    printed = [render_verdict(verdict, width=200, verbose=verbose) for verbose in (False, True)]
-    return [*printed, seen(render_page(verdict, history)).text]
+    printed = [
+        render_verdict(typed(StoredVerdict, verdict), width=200, verbose=verbose) for verbose in (False, True)
+    ]
+    return [*printed, seen(render_page(typed(StoredVerdict, verdict), history)).text]
 
 
 @pytest.mark.parametrize("kind", [*KINDS, LOST])
@@ -87,4 +91,4 @@ def test_a_member_that_stays_behind_is_dated_by_its_stall_and_not_by_a_peer_s_no
     evidence = {"notes": [note], "nodes": ["n2"], "from": 2_800_000_000, "time": 9_000_000_000}
     violation = {"kind": "LAG", "summary": "n2 did not catch up.", "evidence": evidence}
     verdict = {"valid": False, "reason": "", "violations": [violation], "context": {"faults": []}}
-    assert "The stall began at 2.8" in render_verdict(verdict, width=200)
+    assert "The stall began at 2.8" in render_verdict(typed(StoredVerdict, verdict), width=200)

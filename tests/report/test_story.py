@@ -23,7 +23,7 @@ OUTAGE = {"kind": "LIVE", "evidence": {"time": 13 * SECOND, "refused": ["write"]
 
 
 def rows_of(name):
-    return story_of(check(FOLDER / name).to_json()).rows
+    return story_of(check(FOLDER / name).stored).rows
 
 
 def test_a_stale_read_of_raft_is_told_with_its_change_of_leader():

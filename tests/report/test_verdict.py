@@ -12,6 +12,8 @@ from splitbrain.histories.errors import Caveat
 from splitbrain.report.many import render_total
 from splitbrain.report.text import number, printable
 from splitbrain.report.verdict import render_verdict
+from splitbrain.store.stored_verdict import StoredVerdict
+from splitbrain.support.documents import typed
 from splitbrain.verdict import Aside, Verdict
 
 INVALID = """\
@@ -43,11 +45,11 @@ repeat: splitbrain replay store/raft/2026-11-21T02-03-04-7"""
 
 
 def test_an_invalid_verdict_tells_what_broke_where_and_how_to_repeat_it(invalid):
-    assert render_verdict(invalid, width=100, colour=False) == INVALID
+    assert render_verdict(typed(StoredVerdict, invalid), width=100, colour=False) == INVALID
 
 
 def test_verbose_adds_each_kind_of_violation_the_methods_and_the_measurements(invalid):
-    text = render_verdict(invalid, width=100, colour=False, verbose=True)
+    text = render_verdict(typed(StoredVerdict, invalid), width=100, colour=False, verbose=True)
     for part in (
         "ES (election safety: two leaders in one term): n1 and n3 were both elected",
         'term 4, last 9, digest "cd"',
@@ -63,11 +65,11 @@ def test_verbose_adds_each_kind_of_violation_the_methods_and_the_measurements(in
 def test_a_long_witness_among_many_faults_fits_thirty_lines_and_keeps_its_conclusion(invalid, width):
     invalid["violations"][0]["evidence"]["explanation"] = [f"Step {n}." for n in range(40)]
     invalid["context"]["faults"] *= 20
-    text = render_verdict(invalid, width=width, colour=False)
+    text = render_verdict(typed(StoredVerdict, invalid), width=width, colour=False)
     assert len(text.split("\n")) <= 30
     assert "40. Step 39." in text
     assert "--verbose shows" in text
-    assert "1. Step 0." in render_verdict(invalid, width=width, verbose=True)
+    assert "1. Step 0." in render_verdict(typed(StoredVerdict, invalid), width=width, verbose=True)
 
 
 def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
@@ -85,7 +87,7 @@ def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
         "run": "store/kv/x",
         "replay": "splitbrain replay store/kv/x",
     }
-    assert render_verdict(verdict, width=80, colour=False) == (
+    assert render_verdict(typed(StoredVerdict, verdict), width=80, colour=False) == (
         "VALID  120 operations are linearizable. No node crashed by itself.\n"
         "  Checked 120 operations, without faults. The test itself passed all 2 sanity\n  checks.\n"
         "\n"
@@ -96,12 +98,14 @@ def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
 
 def test_a_checked_file_names_itself_and_its_model():
     verdict = {"file": "a.edn", "model": "kv", "valid": "unknown", "reason": "Out of time.", "operations": 1}
-    text = render_verdict(verdict, width=80, colour=False)
+    text = render_verdict(typed(StoredVerdict, verdict), width=80, colour=False)
     assert text == "UNKNOWN  Out of time.\n  Checked 1 operation of a.edn against the model kv."
 
 
 def test_colour_marks_the_word_alone_and_only_on_request(invalid):
-    plain, coloured = (render_verdict(invalid, width=100, colour=each) for each in (False, True))
+    plain, coloured = (
+        render_verdict(typed(StoredVerdict, invalid), width=100, colour=each) for each in (False, True)
+    )
     assert "\x1b" not in plain
     assert coloured.replace("\x1b[1;31m", "").replace("\x1b[0m", "") == plain
     assert coloured.startswith("\x1b[1;31mINVALID\x1b[0m  ")
@@ -109,21 +113,23 @@ def test_colour_marks_the_word_alone_and_only_on_request(invalid):
 
 @pytest.mark.parametrize("width", [40, 60, 100, 160])
 def test_no_line_is_wider_than_the_terminal_but_what_is_there_to_be_copied(invalid, width):
-    lines = render_verdict(invalid, width=width, colour=False).split("\n")
+    lines = render_verdict(typed(StoredVerdict, invalid), width=width, colour=False).split("\n")
     assert all(len(line) <= width or line.startswith(("run:", "repeat:", "report:")) for line in lines)
 
 
 def test_violations_beyond_the_first_of_their_kind_get_a_sentence_each_and_the_rest_a_count(two_leaders):
     more = [two_leaders | {"summary": f"Term {term} had two leaders."} for term in range(23)]
     verdict = {"valid": False, "reason": "x", "violations": [two_leaders, *more]}
-    text = render_verdict(verdict, width=100, verbose=True)
+    text = render_verdict(typed(StoredVerdict, verdict), width=100, verbose=True)
     assert text.count("n2 voted for n1 and for n3") == 1
     assert "- Term 19 had two leaders.\n  and 3 more" in text
 
 
 def test_evidence_of_a_kind_nobody_knows_is_shown_as_it_is():
     violation = {"kind": "NEW", "summary": "s.", "evidence": {"what": {"deep": [1]}, "why": "because"}}
-    text = render_verdict({"valid": False, "reason": "x", "violations": [violation]}, width=80)
+    text = render_verdict(
+        typed(StoredVerdict, {"valid": False, "reason": "x", "violations": [violation]}), width=80
+    )
     assert '  what: {"deep": [1]}\n  why: because' in text
 
 
@@ -145,20 +151,24 @@ def _scored(**more):
 
 
 def test_an_insensitive_history_says_so_and_on_request_what_it_would_have_missed():
-    assert "Sensitivity: 12 of 40 simulated bugs would" in render_verdict(_scored(), width=100)
-    text = render_verdict(_scored(), width=100, verbose=True)
+    assert "Sensitivity: 12 of 40 simulated bugs would" in render_verdict(
+        typed(StoredVerdict, _scored()), width=100
+    )
+    text = render_verdict(typed(StoredVerdict, _scored()), width=100, verbose=True)
     assert "acknowledged writes lost: 0 of 10 caught" in text
     assert text.endswith("- Missed if read 2 had answered 1.")
 
 
 def test_a_good_score_of_a_run_is_left_out_and_a_files_names_examples():
     verdict = _scored(caught=36, share=0.9)
-    assert "Sensitivity" not in render_verdict(verdict, width=100)
-    assert "Missed if" in render_verdict(verdict | {"file": "a"}, width=100)
+    assert "Sensitivity" not in render_verdict(typed(StoredVerdict, verdict), width=100)
+    assert "Missed if" in render_verdict(typed(StoredVerdict, verdict | {"file": "a"}), width=100)
 
 
 def test_a_history_in_which_no_bug_would_have_shown_says_so():
-    text = render_verdict(_scored(bugs=0, caught=0, by_kind={}, share=0.0, missed=[]), width=100)
+    text = render_verdict(
+        typed(StoredVerdict, _scored(bugs=0, caught=0, by_kind={}, share=0.0, missed=[])), width=100
+    )
     assert "none of 7 simulated bugs had a visible effect" in text
 
 
@@ -175,17 +185,21 @@ def test_a_history_in_which_no_bug_would_have_shown_says_so():
 )
 def test_a_failed_sanity_check_is_a_sentence(sanity_check, observed, told):
     gates = [{"gate": sanity_check, "held": False, "observed": observed}]
-    assert f"  - {sanity_check}: {told}" in render_verdict({"valid": "unknown", "gates": gates}, width=160)
+    assert f"  - {sanity_check}: {told}" in render_verdict(
+        typed(StoredVerdict, {"valid": "unknown", "gates": gates}), width=160
+    )
 
 
 def test_a_missed_bound_is_in_the_headline_and_a_kept_one_is_told():
     kept = {"requirement": "p50<=2s", "held": True, "observed": 0.5}
     verdict = {"valid": True, "reason": "x", "requirements": [kept]}
-    text = render_verdict(verdict, width=100, colour=False)
+    text = render_verdict(typed(StoredVerdict, verdict), width=100, colour=False)
     assert text.startswith("VALID  x")
     assert "Required p50<=2s: met (measured: 0.5)." in text
     missed = {"requirement": "p99<=2s", "held": False, "observed": None}
-    text = render_verdict(verdict | {"requirements": [kept, missed]}, width=100, colour=False)
+    text = render_verdict(
+        typed(StoredVerdict, verdict | {"requirements": [kept, missed]}), width=100, colour=False
+    )
     assert text.startswith("MISSED  x")
     assert "Required p99<=2s: missed (not measured)." in text
 
@@ -199,7 +213,7 @@ def test_a_total_counts_the_files_and_names_those_that_are_not_valid():
 
 
 def test_an_almost_empty_verdict_is_still_a_text():
-    assert render_verdict({}, width=80, colour=False).startswith("UNKNOWN")
+    assert render_verdict(typed(StoredVerdict, {}), width=80, colour=False).startswith("UNKNOWN")
 
 
 def test_rendering_imports_neither_rich_nor_networkx():
@@ -218,11 +232,11 @@ def test_a_verdict_says_under_how_many_faults_the_system_claimed_to_serve():
         "observed": {"asked": 2, "claimed": 3, "of": 12},
     }
     verdict = {"valid": True, "reason": "", "gates": [sanity_check]}
-    assert "Availability" not in render_verdict(verdict, width=110)
-    printed = render_verdict(verdict, width=110, verbose=True)
+    assert "Availability" not in render_verdict(typed(StoredVerdict, verdict), width=110)
+    printed = render_verdict(typed(StoredVerdict, verdict), width=110, verbose=True)
     assert "Availability was not checked during 9 of the 12 faults" in printed
     sanity_check["observed"]["claimed"] = 12
-    assert "Availability" not in render_verdict(verdict, width=110, verbose=True)
+    assert "Availability" not in render_verdict(typed(StoredVerdict, verdict), width=110, verbose=True)
 
 
 @pytest.mark.parametrize(("value", "text"), [(1000.0, "1,000"), (12345.6, "12,346"), (0.000012, "0.000012")])
@@ -241,30 +255,34 @@ def test_only_a_plain_pass_hides_asides_and_equal_remarks_are_one(valid, verbose
     stored = Verdict(
         valid=valid, reason="So it is.", remarks=["Look here.", Aside("By the way."), "Look here."]
     ).to_json()
-    printed = render_verdict(Verdict.from_json(json.loads(json.dumps(stored))).to_json(), verbose=verbose)
+    printed = render_verdict(Verdict.from_json(json.loads(json.dumps(stored))).stored, verbose=verbose)
     assert printed.count("Look here.") == printed.count("Look here. (2 times)") == 1
     assert ("By the way." in printed) is is_shown
 
 
 def test_a_run_shows_three_remarks_and_a_pass_all_that_it_has_not_tested():
     verdict = {"valid": True, "run": "r", "remarks": [*"ABCDE", "Not tested: F."]}
-    lines = [line.strip() for line in render_verdict(verdict).splitlines() if "remark" in line]
+    lines = [
+        line.strip()
+        for line in render_verdict(typed(StoredVerdict, verdict)).splitlines()
+        if "remark" in line
+    ]
     assert lines == [
         *(f"remark: {text}" for text in (*"ABC", "Not tested: F.")),
         "--verbose shows 2 more remarks.",
     ]
-    assert render_verdict(verdict, verbose=True).count("remark: ") == 6
+    assert render_verdict(typed(StoredVerdict, verdict), verbose=True).count("remark: ") == 6
 
 
 @pytest.mark.parametrize(("valid", "limits"), [(True, ["2 lines were skipped"]), (False, [])])
 def test_a_file_shows_its_last_three_remarks_and_a_pass_all_that_it_left_out(valid, limits):
     verdict = {"valid": valid, "file": "h.log", "remarks": ["2 lines were skipped", *"ABCDE"]}
-    lines = render_verdict(verdict).splitlines()
+    lines = render_verdict(typed(StoredVerdict, verdict)).splitlines()
     assert [line.partition("remark: ")[2] for line in lines if "remark: " in line] == [*limits, *"CDE"]
-    assert render_verdict(verdict, verbose=True).count("remark: ") == 6
+    assert render_verdict(typed(StoredVerdict, verdict), verbose=True).count("remark: ") == 6
 
 
 def test_the_kind_of_a_remark_decides_whether_a_pass_shows_it_and_not_its_words():
     remarks = ["a", "b", "c", "Not tested: this is only a remark.", Caveat("Worded in any way.")]
-    text = render_verdict(Verdict(valid=True, reason="Fine.", run="r", remarks=remarks).to_json())
+    text = render_verdict(Verdict(valid=True, reason="Fine.", run="r", remarks=remarks).stored)
     assert ("Worded in any way." in text, "only a remark" in text) == (True, False)

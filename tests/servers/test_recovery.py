@@ -14,6 +14,8 @@ from splitbrain.report.verdict import render_verdict, with_witness
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.shrink.folders import exits_again, fails_again
 from splitbrain.store.directory import RunDirectory
+from splitbrain.store.stored_verdict import StoredVerdict
+from splitbrain.support.documents import typed
 from tests.servers.test_runs import splitbrain
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -119,7 +121,10 @@ def test_the_report_of_a_failed_restart_tells_what_was_lost_and_names_no_cause(t
     assert "`node.conf` lost 6 bytes and was left empty" in lost
     assert "auto_da_alloc" in lost
     in_a_search = with_witness([], verdict["violations"][0], verdict["context"], [], 500)
-    assert (in_a_search.count(lost), render_verdict(verdict, width=500).count(lost)) == (1, 1)
+    assert (
+        in_a_search.count(lost),
+        render_verdict(typed(StoredVerdict, verdict), width=500).count(lost),
+    ) == (1, 1)
     assert splitbrain("report", verdict["run"], "--issue", "untried", folder=tmp_path).returncode == 0
     untried = (tmp_path / "untried/issue.md").read_text()
     assert untried.startswith("# store: node.conf is empty, in a test with power-cut\n")

@@ -3,6 +3,7 @@
 import pytest
 
 from splitbrain.search.real.shrink_run import anomalies_to_repeat
+from tests.findings.violations import violations_of
 
 
 @pytest.mark.parametrize(
@@ -14,4 +15,4 @@ def test_another_anomaly_counts_only_if_it_showed_together_with_the_first(kind, 
         {"kind": kind, "evidence": {"signature": {"shape": shape, "seen": round(seconds * 10**9)}}}
         for shape, seconds in (("read nothing", 3), ("read", seen))
     ]
-    assert anomalies_to_repeat(violations) == {"read nothing": True, "read": counts}
+    assert anomalies_to_repeat(violations_of(violations)) == {"read nothing": True, "read": counts}

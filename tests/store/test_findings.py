@@ -19,6 +19,7 @@ from splitbrain.store.findings.lookup import find, look_up, runs_of, split_off
 from splitbrain.store.findings.marks import REMARKS, change_remark
 from splitbrain.store.findings.nights import Night, record_nights
 from splitbrain.store.run_journals import RunResult, record_runs
+from tests.findings.violations import violations_of
 
 LATER = 2**62
 TODAY = dt.date(2026, 12, 24)
@@ -249,7 +250,7 @@ def symptom(store):
     store.run("raft/01", STALE, needs="crash")
     store.run("raft/02", STALE, needs="crash")
     store.run("raft/03", STALE, needs="network-pause")
-    return fingerprint("raft", [STALE]).id
+    return fingerprint("raft", violations_of([STALE])).id
 
 
 def counted(store):
@@ -276,7 +277,7 @@ def test_of_the_marks_on_old_ids_a_known_one_counts_and_a_new_mark_replaces_them
 
 def test_merges_of_old_ids_hold_even_where_they_now_form_a_cycle(store, symptom):
     store.run("raft/04", TWO_LEADERS, needs="none")
-    other = fingerprint("raft", [TWO_LEADERS]).id
+    other = fingerprint("raft", violations_of([TWO_LEADERS])).id
     (store.path / "findings.toml").write_text(
         f'[{symptom}-crash]\nsame-as = "{other}-none"\n[{other}-pause]\nsame-as = "{symptom}-network"\n'
     )

@@ -12,8 +12,7 @@ from splitbrain.checkers.result import Valid
 
 from ...errors import HARNESS, MISSED, USAGE, exit_code_of
 from ...store.run_journals import RunResult
-from ...store.stored_verdict import Conclusion, StoredVerdict
-from ...support.documents import typed
+from ...store.stored_verdict import Conclusion
 from ...verdict import Cause, Verdict
 from ..rules.objections import Doubt
 from .doubts import doubts_about
@@ -146,7 +145,7 @@ def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
 
 def doubt_beside_violations(verdict: Verdict) -> str:
     """Return why a failed run would not pass if its violations were all known findings, or ""."""
-    return RunResult(system="", started="").with_verdict(typed(StoredVerdict, verdict.to_json())).doubt
+    return RunResult(system="", started="").with_verdict(verdict.stored).doubt
 
 
 def about_known(runs: int, *, are_further: bool = False) -> str:

@@ -90,12 +90,11 @@ class _Span(NamedTuple):
     last: float
 
 
-def story_of(verdict: StoredVerdict | Json, violation: StoredViolation | None = None) -> FailureStory | None:
+def story_of(verdict: StoredVerdict, violation: StoredViolation | None = None) -> FailureStory | None:
     """Return the story of a violation, by default the verdict's first.
 
     Return None if there is nothing to tell beyond the witness, as for a history file without logs or faults.
     """
-    verdict = typed(StoredVerdict, verdict)
     if not verdict.violations:
         return None
     violation = violation or verdict.violations[0]
@@ -158,7 +157,7 @@ def tell(
     context = typed(Context, context)
     evidence = violation.evidence
     witness = witness_of(violation, context)
-    title = printable(title_of(violation.to_json()))
+    title = printable(title_of(violation.found))
     moment = _time_of_violation(witness, evidence, recorded)
     if moment is None:
         return None

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...store.stored_verdict import StoredVerdict
-from ...support.documents import Json, typed
 from ..text import printable, wrap
 from .orders import orders_graph
 from .view import WitnessView, witness_of
@@ -18,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ...store.evidence import StoredViolation
+    from ...store.stored_verdict import StoredVerdict
 
 
 HEADING_CHARS = 90
@@ -33,9 +32,8 @@ EDGE_STYLES = {
 }
 
 
-def render_dot(verdict: StoredVerdict | Json) -> str | None:
+def render_dot(verdict: StoredVerdict) -> str | None:
     """Return a directed graph of each violation that names operations; None if none does."""
-    verdict = typed(StoredVerdict, verdict)
     witnesses = (witness_of(each, verdict.context) for each in verdict.violations)
     shown = [each for each in witnesses if each.operations]
     if not shown:

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import networkx as nx
 
-from ...store.stored_verdict import StoredVerdict
-from ...support.documents import Json, typed
 from .orders import orders_graph
 from .view import witness_of
 
+if TYPE_CHECKING:
+    from ...store.stored_verdict import StoredVerdict
 
-def render_graphml(verdict: StoredVerdict | Json) -> str | None:
+
+def render_graphml(verdict: StoredVerdict) -> str | None:
     """Return one graph of all violations that name operations; None if none does.
 
     Programs take each node for an operation, so configurations are added only for `--method graph`.
     """
-    verdict = typed(StoredVerdict, verdict)
     witnesses = (witness_of(each, verdict.context) for each in verdict.violations)
     whole: nx.DiGraph[str] = nx.DiGraph()
     for number, witness in enumerate(each for each in witnesses if each.operations):

@@ -27,7 +27,6 @@ from splitbrain.histories.history import LAST
 
 from ...analysis.file_context import HistoryFile
 from ...store.stored_verdict import Context, StoredFault, StoredVerdict, word_of
-from ...support.documents import Json, typed
 from ...verdict import BEFORE_ANY_FAULT
 from ..explanation import paragraph, where_the_proof_is
 from ..history_data import MICROSECOND, history_data, key_text, unread_text
@@ -102,11 +101,8 @@ class Section(NamedTuple):
         return (self.witness.blamed or self.operations[-1].event).position
 
 
-def render_page(
-    verdict: StoredVerdict | Json, history: History, proof: Mapping[str, Any] | None = None
-) -> str:
+def render_page(verdict: StoredVerdict, history: History, proof: Mapping[str, Any] | None = None) -> str:
     """Return the page of a verdict on a history; `proof` is the certificate of a valid one."""
-    verdict = typed(StoredVerdict, verdict)
     parts = common_parts(verdict, history, proof, with_charts=True)
     hint = where_the_proof_is(verdict) if verdict.valid != "unknown" else ""
     remarks = [printable(remark) for remark in dict.fromkeys([*history.notes, *verdict.remarks])]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shutil
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ...errors import UsageError
 from ...judging.judge import judge_and_keep
@@ -12,8 +12,10 @@ from ...store.directory import RunDirectory
 from ...store.findings.fingerprint import fingerprint
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
     from pathlib import Path
+
+    from splitbrain.checkers.result import Violation
 
 
 class OtherBugs:
@@ -27,16 +29,16 @@ class OtherBugs:
         self._system = system_name(original, stored_record(original))
         is_in_store = original.path.resolve().parent.name == self._system
         self._folder = original.path.parent if is_in_store else original.path
-        self._seen = self._symptoms(original.read_verdict().violations_as_json())
+        self._seen = self._symptoms(original.read_verdict().found)
 
-    def keep_if_new(self, run: RunDirectory, violations: Sequence[Mapping[str, Any]]) -> str:
+    def keep_if_new(self, run: RunDirectory, violations: Sequence[Violation]) -> str:
         """Keep a copy of a run if it has a new symptom, and return a sentence that says so, or else ""."""
         new = [violation for violation in violations if not self._symptoms([violation]) <= self._seen]
         if not new:
             return ""
         self._seen |= self._symptoms(new)
         copy = self._folder / f"{run.path.name}.shrink-{len(self.kept) + 1}"
-        found = f"It showed another violation ({new[0]['kind']})"
+        found = f"It showed another violation ({new[0].kind})"
         try:
             shutil.copytree(run.path, copy, symlinks=True)
             judge_and_keep(RunDirectory(copy))  # the verdict names its run's folder
@@ -45,5 +47,5 @@ class OtherBugs:
         self.kept.append(copy)
         return f"{found}, and is kept in {copy}."
 
-    def _symptoms(self, violations: Sequence[Mapping[str, Any]]) -> set[str]:
+    def _symptoms(self, violations: Sequence[Violation]) -> set[str]:
         return {fingerprint(self._system, [violation]).id for violation in violations}

@@ -58,7 +58,7 @@ class CaseRun:
         `ended` is when the run ended, in seconds from the start of the search.
         """
         begun = marks.with_outage_named(self.result)
-        findings = marks.findings_in(begun.system, verdict.violations_as_json(), begun.faults, begun.settings)
+        findings = marks.findings_in(begun.system, verdict.found, begun.faults, begun.settings)
         context = verdict.context
         occurrences = context.faults or ()
         is_slowed_by_machine = bool(context.busy) and not (context.outage and context.outage.prompt)

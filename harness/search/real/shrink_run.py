@@ -54,6 +54,8 @@ from .runs import write_plan
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
+    from splitbrain.checkers.result import Violation
+
     from ...faults.occurrence import FaultRecord
     from ...faults.plan import Plan, PlannedFault
     from ...spec.run_spec import RunSpec
@@ -135,9 +137,9 @@ class _Reruns:
         outcome = read_record(run).outcome
         assert outcome is not None
         self.interrupted = outcome.interrupted and not (outcome.stopped or outcome.lost)
-        found = [_anomaly(each.to_json()) for each in verdict.violations if each.kind == self._kind]
+        found = [_anomaly(each) for each in verdict.violations if each.kind == self._kind]
         shown = [anomaly for anomaly in found if "" in self._wanted or anomaly in self._wanted]
-        other = self._others.keep_if_new(run, [each.to_json() for each in verdict.violations])
+        other = self._others.keep_if_new(run, verdict.violations)
         if failed := bool(shown):
             self.failures[repr(plan)] = run.path
             if shown[0] != found[0]:
@@ -201,7 +203,7 @@ def shrink_run(
         with writing(folder):
             tempfile.TemporaryFile(dir=folder).close()
     become_root(spec.on, all_users=spec.is_of_compose_project)
-    violations = [each.to_json() for each in directory.read_verdict().violations if each.kind == kind]
+    violations = [each for each in directory.read_verdict().found if each.kind == kind]
     records, strikes = _suspects(directory, violations)
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:
         others = OtherBugs(directory)
@@ -265,8 +267,8 @@ def shrink_run(
     return replace(result, finding=_remember(RunDirectory(folder), result, example))
 
 
-def _seen_before_faults(violations: Sequence[Mapping[str, Any]]) -> float | None:
-    signature = violations[0].get("evidence", {}).get(SIGNATURE, {}) if violations else {}
+def _seen_before_faults(violations: Sequence[Violation]) -> float | None:
+    signature = violations[0].evidence.get(SIGNATURE, {}) if violations else {}
     return signature["seen"] / 1e9 if signature.get("after") == [] else None
 
 
@@ -289,9 +291,9 @@ def _on_ext4(reruns: _Reruns, shrunk: ShrunkPlan) -> tuple[int, int] | None:
     return None if milder.interrupted else (int(failed), runs)
 
 
-def _named_file(records: Sequence[FaultRecord], violations: Sequence[Mapping[str, Any]]) -> str:
+def _named_file(records: Sequence[FaultRecord], violations: Sequence[Violation]) -> str:
     """Return the pattern of the lost file that a violation's own errors or log name, or ""."""
-    evidence = violations[0].get("evidence", {}) if violations else {}
+    evidence = violations[0].evidence if violations else {}
     complaints = complaints_in(evidence)
     return next((loss.pattern for loss in lost_files(records[:1]) if loss.is_named_in(complaints)), "")
 
@@ -358,16 +360,16 @@ def _remember(directory: RunDirectory, result: Shrunk, example: Path | None) -> 
     The ID may have changed, since it names the faults that the failure needs.
     """
     kept = {name: value for name, value in to_json(result).items() if name not in NOT_STORED}
-    violations = directory.read_verdict().violations_as_json()
+    violations = directory.read_verdict().found
     with suppress(OSError):  # with --output, the run itself need not be writable
         for run in (*([RunDirectory(example)] if example else []), directory):
-            violations = [each.to_json() for each in keep_shrunk(run, result.kind, kept).violations]
+            violations = keep_shrunk(run, result.kind, kept).violations
     store = directory.path.parents[1]
     name = directory.path.parent.name
     if (store / INDEX).exists():
         with closing(Index(store)) as index:
             index.read_again(f"{name}/{directory.path.name}")
-    of_kind = [violation for violation in violations if violation["kind"] == result.kind]
+    of_kind = [violation for violation in violations if violation.kind == result.kind]
     if not of_kind:
         return ""
     record = read_record(directory)
@@ -376,7 +378,7 @@ def _remember(directory: RunDirectory, result: Shrunk, example: Path | None) -> 
 
 
 def _suspects(
-    directory: RunDirectory, violations: Sequence[Mapping[str, Any]]
+    directory: RunDirectory, violations: Sequence[Violation]
 ) -> tuple[list[FaultRecord], list[Strike]]:
     """Return a run's faults and the messages that they hit, the likeliest cause of its violation first."""
     outcome = read_record(directory).outcome
@@ -386,7 +388,7 @@ def _suspects(
         raise UsageError(str(error)) from error
     if outcome is None or not violations:
         return [], []
-    evidence = [violation.get("evidence") or {} for violation in violations]
+    evidence = [violation.evidence for violation in violations]
     return suspects(outcome.faults, evidence[0], history), suspect_strikes(outcome.faults, evidence, history)
 
 
@@ -407,7 +409,7 @@ def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:
     return list(distinct.values())[:MAX_POINTS_TRIED]
 
 
-def anomalies_to_repeat(violations: Sequence[Mapping[str, Any]]) -> dict[str, bool]:
+def anomalies_to_repeat(violations: Sequence[Violation]) -> dict[str, bool]:
     """Map each anomaly in `violations` to whether a shrunk run that shows it counts as the same failure.
 
     The anomaly of the first violation counts. Others mostly don't, because an anomaly that is easier to
@@ -418,26 +420,26 @@ def anomalies_to_repeat(violations: Sequence[Mapping[str, Any]]) -> dict[str, bo
     if not violations:
         return {}
     headline = violations[0]
-    cause = str if headline["kind"] == "CRASH" else blamed_in
+    cause = str if headline.kind == "CRASH" else blamed_in
     together = [headline]
-    if headline["kind"] == "LIN" and _seen(headline) == min(map(_seen, violations)):
+    if headline.kind == "LIN" and _seen(headline) == min(map(_seen, violations)):
         together += (other for other in violations if _seen(other) < _seen(headline) + SAME_MOMENT_NS)
     causes = {cause(_anomaly(violation)) for violation in together}
     return {anomaly: cause(anomaly) in causes for anomaly in map(_anomaly, violations)}
 
 
-def _seen(violation: Mapping[str, Any]) -> float:
-    return float(violation.get("evidence", {}).get(SIGNATURE, {}).get("seen", inf))
+def _seen(violation: Violation) -> float:
+    return float(violation.evidence.get(SIGNATURE, {}).get("seen", inf))
 
 
-def _anomaly(violation: Mapping[str, Any]) -> str:
+def _anomaly(violation: Violation) -> str:
     """Return a name that distinguishes a violation from others of the same kind, or "" if there is none.
 
     The name is the anomaly in its evidence, or else the shape in its signature. The shape of an outage is not
     used, since the errors of an outage depend on the faults.
     """
-    evidence = violation.get("evidence", {})
-    is_signed = violation["kind"] != "LIVE" and SIGNATURE in evidence
+    evidence = violation.evidence
+    is_signed = violation.kind != "LIVE" and SIGNATURE in evidence
     return str(evidence.get("anomaly") or (evidence[SIGNATURE]["shape"] if is_signed else ""))
 
 

@@ -25,7 +25,7 @@ import math
 import time
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from splitbrain.checkers.values import listed
 
@@ -41,12 +41,14 @@ from .code_versions import HOW_TO_NAME_FILES, is_change_in_sight, may_differ
 from .moved_calls import Aim, Aims
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Sequence
+
+    from splitbrain.checkers.result import Violation
 
     from ...faults.plan import Plan
     from ...verdict import Verdict
 
-    Violations = Sequence[Mapping[str, Any]]
+    Violations = Sequence[Violation]
 
 Result = Literal["reproduced", "other-failure", "gone", "unchanged", "undecided"]
 MAX_CHANCE_OF_LUCK = 0.01
@@ -71,9 +73,7 @@ class Answer(NamedTuple):
 
 def recorded_violations(directory: RunDirectory) -> Violations:
     """Return the violations of a stored run. One that was never judged has none."""
-    return (
-        directory.read_verdict().violations_as_json() if (directory.path / "verdict.json").is_file() else ()
-    )
+    return directory.read_verdict().found if (directory.path / "verdict.json").is_file() else ()
 
 
 def passes_needed(before: Rate) -> int:
@@ -150,7 +150,7 @@ class _Repetitions:
     def add(self, verdict: Verdict, made: RunDirectory, aim: Aim | None) -> Result | None:
         """Count a repetition, whose directory is `made`, and return the result if there now is one."""
         if verdict.valid is False:
-            has_recurred = _recurs(self._recorded, [each.to_json() for each in verdict.violations])
+            has_recurred = _recurs(self._recorded, verdict.violations)
             return "reproduced" if has_recurred else "other-failure"
         self._has_moved = stored_record(made).spec.on != self._record.spec.on
         have_triggers_fired = all(
@@ -266,7 +266,7 @@ def rate_before(directory: RunDirectory) -> Rate:
     """
     record = stored_record(directory)
     recorded = recorded_violations(directory)
-    shrunk = read_shrunk(directory).get(nearest(recorded)["kind"], {})
+    shrunk = read_shrunk(directory).get(nearest(recorded).kind, {})
     store = directory.path.resolve().parent
     if directory.path.name.startswith("shrunk-"):
         failed = shrunk.get("failed", 0)
@@ -286,7 +286,7 @@ def rate_before(directory: RunDirectory) -> Rate:
             if not (is_replay and is_alike):
                 continue
             if verdict.valid != "unknown" and not may_differ(record, other_record):
-                failed += int(_recurs(recorded, verdict.violations_as_json()))
+                failed += int(_recurs(recorded, verdict.found))
                 runs += 1
     return Rate(failed=failed, runs=runs)
 
@@ -295,17 +295,17 @@ def _recurs(recorded: Violations, found: Violations) -> bool:
     return any(_are_alike(old, new) for old in recorded for new in found)
 
 
-def _are_alike(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+def _are_alike(old: Violation, new: Violation) -> bool:
     """Return whether two violations are the same failure. The faults of their runs are the same anyway.
 
     They must be of one kind. If both have a signature, which describes the shape of a failure, two crashes
     must have the same shape, and any other two must blame the same thing.
     """
-    if old["kind"] != new["kind"]:
+    if old.kind != new.kind:
         return False
-    have_signatures = all(SIGNATURE in violation.get("evidence", {}) for violation in (old, new))
+    have_signatures = all(SIGNATURE in violation.evidence for violation in (old, new))
     if not have_signatures:
         return True
     before = grouped_shape(old)
     after = grouped_shape(new)
-    return before == after if old["kind"] == "CRASH" else blamed_in(before) == blamed_in(after)
+    return before == after if old.kind == "CRASH" else blamed_in(before) == blamed_in(after)

@@ -40,7 +40,7 @@ class Answer(NamedTuple):
 
 def symptoms_in(assessment: Assessment, resolved: Resolved) -> tuple[str, ...]:
     """Return the ID that each violation of a run would have as a finding of its own."""
-    violations = (violation.to_json() for violation in assessment.violations)
+    violations = assessment.violations
     return tuple(fingerprint(resolved.system.name, [violation]).id for violation in violations)
 
 

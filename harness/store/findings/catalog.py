@@ -304,7 +304,7 @@ def _former_ids(store: Path, row: Mapping[str, Any]) -> tuple[str, ...]:
         return ()
     run = RunDirectory(store / row["path"])
     try:
-        found = fingerprints(run.path.parent.name, run.read_verdict().violations_as_json())
+        found = fingerprints(run.path.parent.name, run.read_verdict().found)
     except UsageError:  # it has just been pruned
         return ()
     return next((finding.former_ids for finding in found if finding.id == row["finding"]), ())

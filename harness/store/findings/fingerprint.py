@@ -53,6 +53,8 @@ from .titles import (
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from splitbrain.checkers.result import Violation
+
     from .configuration import Configuration
 
 UNDER = "-under-"
@@ -126,27 +128,25 @@ NOTHING = Fingerprint("", "", "", "")
 """The fingerprint of a run without a violation."""
 
 
-def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerprint:
-    """Return the finding to which a failed run belongs, from its violations as `verdict.json` has them."""
+def fingerprint(system: str, violations: Sequence[Violation]) -> Fingerprint:
+    """Return the finding to which a failed run belongs, from its violations."""
     return _describe_violation(system, nearest(violations), violations)
 
 
-def _describe_violation(
-    system: str, violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]
-) -> Fingerprint:
+def _describe_violation(system: str, violation: Violation, violations: Sequence[Violation]) -> Fingerprint:
     """Return the fingerprint of one of a run's violations. The others may refine its title and symptom."""
     title = _choose_title(violation, violations)
     found = replace(_fingerprint_without_title(system, violation), title=title.text, title_rank=title.rank)
-    if signature := violation.get("evidence", {}).get(SIGNATURE):
+    if signature := violation.evidence.get(SIGNATURE):
         # `needs` are the faults without which it doesn't show, and `after` all that had begun before it.
         faults = signature.get("needs", signature.get("after"))
         found = replace(found, faults=None if faults is None else tuple(faults))
         violations = [violation]  # the others are findings of their own
-    if violation["kind"] != "LIN":
+    if violation.kind != "LIN":
         return found
     # The operations in the evidence of an outage got no answer at all.
-    answered = (other for other in violations if other["kind"] not in OUTAGES)
-    has_unwritten = any(_reads_an_unwritten_value(other.get("evidence", {})) for other in answered)
+    answered = (other for other in violations if other.kind not in OUTAGES)
+    has_unwritten = any(_reads_an_unwritten_value(other.evidence) for other in answered)
     return replace(found, symptom=UNWRITTEN_VALUE if has_unwritten else WRONG_ORDER)
 
 
@@ -156,16 +156,16 @@ def _reads_an_unwritten_value(evidence: Mapping[str, Any]) -> bool:
     return is_alone(evidence) and evidence["operations"][0].get("f") in READS
 
 
-def _fingerprint_without_title(system: str, violation: Mapping[str, Any]) -> Fingerprint:
+def _fingerprint_without_title(system: str, violation: Violation) -> Fingerprint:
     """Build a violation's ID from its evidence without names and values.
 
     For a real server, the ID also has a digest of the violation's details, and the faults that it needs.
     """
-    kind = violation["kind"]
+    kind = violation.kind
     shape = shape_of(violation, system)
-    sentence = str(violation.get("summary", ""))
+    sentence = violation.summary
     name = f"{slug(f'{system}-{kind}')}-{symptom_digest(system, kind, shape)}"
-    if not (signature := violation.get("evidence", {}).get(SIGNATURE)):
+    if not (signature := violation.evidence.get(SIGNATURE)):
         return Fingerprint(current_id(name), kind, shape, sentence)
     needs = signature.get("needs")  # None: not found out yet. []: it shows without any fault
     former_ids = _former_ids(name, violation)
@@ -178,15 +178,15 @@ def _fingerprint_without_title(system: str, violation: Mapping[str, Any]) -> Fin
     return Fingerprint(current_id(name), kind, finer_shape, sentence, former_ids=former_ids)
 
 
-def _former_ids(short_id: str, violation: Mapping[str, Any]) -> tuple[str, ...]:
-    evidence = violation["evidence"]
-    if violation["kind"] != "CRASH" or "status" not in evidence:
+def _former_ids(short_id: str, violation: Violation) -> tuple[str, ...]:
+    evidence = violation.evidence
+    if violation.kind != "CRASH" or "status" not in evidence:
         return ()
     shape = cause_of(evidence["status"], evidence.get("log", ""), with_handler=True).shape
     return current_id(f"{short_id}-{signature_digest(shape, without_faults=False)}"), short_id
 
 
-def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
+def fingerprints(system: str, violations: Sequence[Violation]) -> list[Fingerprint]:
     """Return the findings of a run, beginning with that of its main violation.
 
     Violations that may be mere consequences of the main one are left out. This ignores which findings are
@@ -195,18 +195,18 @@ def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[F
     return [found for found in all_fingerprints(system, violations) if not found.may_follow]
 
 
-def all_fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
+def all_fingerprints(system: str, violations: Sequence[Violation]) -> list[Fingerprint]:
     """Return a fingerprint for each distinct violation of a run, the one that decides its finding first."""
     distinct: dict[object, Fingerprint] = {}
-    has_crashed = any(violation["kind"] == "CRASH" for violation in violations)
+    has_crashed = any(violation.kind == "CRASH" for violation in violations)
     ordered = _put_leading_first(violations)
     for place, violation in enumerate(ordered):
         is_leading = place == 0
         is_signed = _is_signed(violation)
-        is_outage_of_crashed_server = is_signed and has_crashed and violation["kind"] in OUTAGES
+        is_outage_of_crashed_server = is_signed and has_crashed and violation.kind in OUTAGES
         if is_outage_of_crashed_server and not is_leading:
             continue  # nobody restarts a server that has crashed
-        if violation["kind"] == WORD and not is_leading:
+        if violation.kind == WORD and not is_leading:
             continue  # a broken invariant only explains the first violation, which may be known
         key = _key_within_run(system, violation)
         if key not in distinct:
@@ -216,7 +216,7 @@ def all_fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> li
     return list(distinct.values())
 
 
-def _key_within_run(system: str, violation: Mapping[str, Any]) -> object:
+def _key_within_run(system: str, violation: Violation) -> object:
     """Return a key that is equal for those violations of one run that count as the same finding."""
     finding = _fingerprint_without_title(system, violation)
     if not _is_signed(violation):
@@ -227,11 +227,11 @@ def _key_within_run(system: str, violation: Mapping[str, Any]) -> object:
     return finding.kind, blamed_in(finding.shape)
 
 
-def _is_signed(violation: Mapping[str, Any]) -> bool:
-    return bool(violation.get("evidence", {}).get(SIGNATURE))
+def _is_signed(violation: Violation) -> bool:
+    return bool(violation.evidence.get(SIGNATURE))
 
 
-def _may_cause(leading: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+def _may_cause(leading: Violation, other: Violation) -> bool:
     """Return whether one violation of a run may be the cause of another.
 
     That is assumed if both are violations of safety, or if neither is.
@@ -240,7 +240,7 @@ def _may_cause(leading: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
     return (_where_it_shows(leading) in of_safety) == (_where_it_shows(other) in of_safety)
 
 
-def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
+def title_of_run(violations: Sequence[Violation]) -> str:
     """Return the heading of a failed run, such as "Lost write".
 
     For a real server it joins the titles of all the run's findings. Otherwise it is the title of the main
@@ -251,18 +251,18 @@ def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
     return capitalized("; ".join(dict.fromkeys(finding.title for finding in titled)))
 
 
-def _choose_title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:
+def _choose_title(violation: Violation, violations: Sequence[Violation]) -> Title:
     """Return the most informative title for `violation`, from among the run's violations that look like it.
 
     Except for real servers, a crash or a violation in the nodes' notes is the finding of the whole run. Its
     title therefore adds what clients saw, as in "two leaders in term 3; clients saw: stale read".
     """
     shape = _fingerprint_without_title("", violation).shape
-    same_kind = [other for other in violations if other["kind"] == violation["kind"]]
+    same_kind = [other for other in violations if other.kind == violation.kind]
     same_shape = [other for other in same_kind if _fingerprint_without_title("", other).shape == shape]
     own = ranked_title(violation)
     best = best_title(map(ranked_title, same_shape))
-    if SIGNATURE in violation.get("evidence", {}):
+    if SIGNATURE in violation.evidence:
         return best if best.rank > own.rank else own  # this witness is the one shown below the title
     if _where_it_shows(violation) in (IN_HISTORY, OUTAGE):
         return best  # it already says what clients saw
@@ -272,7 +272,7 @@ def _choose_title(violation: Mapping[str, Any], violations: Sequence[Mapping[str
         )
         if clients_saw.text:
             return Title(f"{best.text}{CLIENTS_SAW}{clients_saw.text}", SEEN_BY_CLIENTS + clients_saw.rank)
-    return best._replace(text=best.text + UNNOTICED) if violation["kind"] in INTERNAL else best
+    return best._replace(text=best.text + UNNOTICED) if violation.kind in INTERNAL else best
 
 
 def broader_ids(finding: str) -> list[str]:
@@ -288,7 +288,7 @@ def broader_ids(finding: str) -> list[str]:
     return [short_id + digest, short_id] if names_its_faults else [short_id]
 
 
-def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
+def nearest(violations: Sequence[Violation]) -> Violation:
     """Return the main violation of a run, under whose finding the run is filed.
 
     For a real server, that is the violation which happened first. Otherwise it is the one that is likely
@@ -297,32 +297,32 @@ def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
     return _put_leading_first(violations)[0]
 
 
-def _put_leading_first(violations: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
-    if any("seen" in violation.get("evidence", {}).get(SIGNATURE, ()) for violation in violations):
+def _put_leading_first(violations: Sequence[Violation]) -> Sequence[Violation]:
+    if any("seen" in violation.evidence.get(SIGNATURE, ()) for violation in violations):
         return violations  # those of real servers are already sorted by when they were `seen`
     return sorted(violations, key=_distance_from_cause)
 
 
-def _distance_from_cause(violation: Mapping[str, Any]) -> tuple[int, int]:
+def _distance_from_cause(violation: Violation) -> tuple[int, int]:
     """Return a sort key that puts first the violation that is likely nearest to the root cause.
 
     A crash comes first, then a violation in the nodes' notes, one in the history, an outage, and a broken
     invariant. Ties are decided by the order of the kinds in `FIRST`.
     """
-    kind = violation["kind"]
+    kind = violation.kind
     place_in_first = FIRST.index(kind) if kind in FIRST else len(FIRST)
     return _where_it_shows(violation), place_in_first
 
 
-def _where_it_shows(violation: Mapping[str, Any]) -> int:
+def _where_it_shows(violation: Violation) -> int:
     """Return a constant that says where a violation was observed.
 
     That is in a crash, in the nodes' notes, in the clients' history, as an outage, or as a broken invariant.
     """
-    if violation["kind"] == "CRASH":
+    if violation.kind == "CRASH":
         return CRASH
-    if violation["kind"] in OUTAGES:
+    if violation.kind in OUTAGES:
         return OUTAGE
-    if violation["kind"] == WORD:
+    if violation.kind == WORD:
         return BROKEN_WORD
-    return IN_NOTES if violation.get("evidence", {}).get("notes") else IN_HISTORY
+    return IN_NOTES if violation.evidence.get("notes") else IN_HISTORY

@@ -20,6 +20,8 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from msgspec import DecodeError, Struct, field, to_builtins
 from msgspec.json import Decoder, encode
 
+from splitbrain.checkers.result import Violation
+
 from ...errors import WORD_OF_CODE, UsageError, exit_code_of
 from ...migrations.runs import is_old_run
 from ...support.adversary_actions import FAULTS_OF_ACTION
@@ -208,7 +210,7 @@ def _columns_of_findings(system: str, record: _Record, verdict: _Verdict) -> dic
 
     They are blank if the run has no violation.
     """
-    violations = to_builtins(verdict.violations)
+    violations = [Violation(**fields) for fields in to_builtins(verdict.violations)]
     leading, *others = all_fingerprints(system, violations) or [NOTHING]
     planned = _planned_faults(record.spec)
     failures = [

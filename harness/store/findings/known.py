@@ -19,7 +19,7 @@ from __future__ import annotations
 
 import datetime as dt
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec import structs
 
@@ -33,6 +33,8 @@ from .scope import Failure, Scope, groups_of
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
     from pathlib import Path
+
+    from splitbrain.checkers.result import Violation
 
     from ..run_journals import RunResult
     from .configuration import Configuration
@@ -130,7 +132,7 @@ class Marks:
     def findings_in(
         self,
         system: str,
-        violations: Sequence[Mapping[str, Any]],
+        violations: Sequence[Violation],
         faults: Collection[str],
         settings: Configuration | None,
     ) -> list[Fingerprint]:

@@ -63,8 +63,7 @@ def put_clearest_first(check: CheckResult, *, is_of_file: bool = False) -> Check
 
 def _nearest(violations: Sequence[Violation]) -> int:
     """Return the index of a run's main violation, as `fingerprint.nearest` chooses it."""
-    documents = [violation.to_json() for violation in violations]
-    return documents.index(dict(nearest(documents)))
+    return violations.index(nearest(violations))
 
 
 def _is_missed_write(violation: Violation) -> bool:
@@ -99,8 +98,7 @@ def _fitting_the_title(witnesses: Sequence[Violation]) -> list[Violation]:
     For example, a finding with the title "lost write" must not be shown with the witness of a "stale read".
     The title is taken from one of the witnesses, so the result is never empty.
     """
-    agreeing = agreeing_with_title([witness.to_json() for witness in witnesses])
-    return [witness for witness in witnesses if witness.to_json() in agreeing]
+    return agreeing_with_title(witnesses)
 
 
 def _have_same_finding(one: Violation, other: Violation) -> bool:
@@ -112,7 +110,7 @@ def _have_same_finding(one: Violation, other: Violation) -> bool:
     """
     return (
         one.kind == other.kind
-        and shape_of(one.to_json()) == shape_of(other.to_json())
+        and shape_of(one) == shape_of(other)
         and _reasons_of_edges(one) == _reasons_of_edges(other)
     )
 

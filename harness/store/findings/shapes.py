@@ -34,6 +34,8 @@ from .titles import has_repeated_value, is_alone
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
+    from splitbrain.checkers.result import Violation
+
 SIGNATURE = "signature"
 REPEATED = "repeated"
 MISSED_A_WRITE = ("read", "get", "read nothing", "get nothing", "cas applied", "cas refused")
@@ -51,19 +53,19 @@ CRASH_FRAMES = 3
 """Number of innermost functions that identify a crash. Callers further out differ by chance."""
 
 
-def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
+def shape_of(violation: Violation, system: str = "") -> str:
     """Return a violation's shape: its evidence without names and values, by which failures are grouped."""
-    evidence = violation.get("evidence", {})
-    if violation["kind"] == "CRASH":
+    evidence = violation.evidence
+    if violation.kind == "CRASH":
         return _shape_of_crash(evidence)
     if name := evidence.get("word") or evidence.get("pattern"):
         return str(name)
-    if shape := SHAPES_OF_LOGS.get(violation["kind"]):
+    if shape := SHAPES_OF_LOGS.get(violation.kind):
         return shape
     if notes := evidence.get("notes"):
         return _shape_of_notes(notes)
     # Which cycle proves a LIN is chance. It counts only for a system whose older IDs can't be translated.
-    keeps_cycle = violation["kind"] != "LIN" or keeps_its_edges(system)
+    keeps_cycle = violation.kind != "LIN" or keeps_its_edges(system)
     return _shape_in_history(evidence, keeps_cycle=keeps_cycle)
 
 
@@ -103,15 +105,15 @@ def _shape_of_crash(evidence: Mapping[str, Any]) -> str:
     return " < ".join([error[1] if error else status, *innermost_first])
 
 
-def grouped_shape(violation: Mapping[str, Any]) -> str:
+def grouped_shape(violation: Violation) -> str:
     """Return the short description, such as "read", by which a real server's violation is grouped.
 
     All the ways in which a read or a cas can miss a write become "read". An operation that saw a value which
     nobody wrote points to a different bug, and becomes "read unwritten".
     """
-    evidence = violation["evidence"]
+    evidence = violation.evidence
     shape: str = evidence[SIGNATURE]["shape"]
-    if violation["kind"] != "LIN" or shape not in MISSED_A_WRITE:
+    if violation.kind != "LIN" or shape not in MISSED_A_WRITE:
         return shape
     return "read unwritten" if is_alone(evidence) and shape in ("read", "get", "cas applied") else "read"
 

@@ -34,6 +34,8 @@ from .crashes import cause_of
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from splitbrain.checkers.result import Violation
+
 SYMPTOM = "symptom"
 WRITTEN_AS_OFTEN = "written_as_often"
 """The judge notes here that writes explain each repeated value. Findings stored without it keep their IDs."""
@@ -109,21 +111,18 @@ class Title(NamedTuple):
     rank: int = 0
 
 
-def ranked_title(violation: Mapping[str, Any]) -> Title:
-    """Return a short title for a violation, such as "lost write", and a rank of how informative it is.
-
-    `violation` is in the form of `verdict.json`.
-    """
-    kind = str(violation.get("kind"))
-    evidence = violation.get("evidence") or {}
+def ranked_title(violation: Violation) -> Title:
+    """Return a short title for a violation, such as "lost write", and a rank of how informative it is."""
+    kind = violation.kind
+    evidence = violation.evidence
     symptom = _symptom(kind, evidence) or BY_KIND.get(kind) or kind.replace("-", " ")
     needs = evidence.get("signature", {}).get("needs")
     rank = VAGUE.get(symptom, PRECISE)
     return Title(f"{symptom} after {listed(needs)}", rank + SHRUNK) if needs else Title(symptom, rank)
 
 
-def title_of(violation: Mapping[str, Any]) -> str:
-    """Return a short title, such as "lost write", for a violation in the form of `verdict.json`."""
+def title_of(violation: Violation) -> str:
+    """Return a short title, such as "lost write", for a violation."""
     return ranked_title(violation).text
 
 
@@ -133,7 +132,7 @@ def best_title(titles: Iterable[Title]) -> Title:
     return max(counts, key=lambda title: (title.rank, counts[title]), default=Title(""))
 
 
-def agreeing_with_title(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+def agreeing_with_title(violations: Sequence[Violation]) -> list[Violation]:
     """Return those violations of one finding that don't contradict the title chosen for the finding.
 
     Their own title is either the same or a vaguer one.

@@ -221,7 +221,7 @@ class RealEnding:
         if check.checker in self._resolved.of_history:
             steps = history_of_workload(build_history(self._own_lines), self._resolved)
             return check_consistency(check.checker, self._resolved, steps, DEFAULT_TIMEOUT).valid is False
-        times = [first_seen(found.to_json(), self._verdict.context or {}) for found in check.violations]
+        times = [first_seen(found, self._verdict.context or {}) for found in check.violations]
         return not all(time is not None and time * SECOND >= ending.final for time in times)
 
     def _where_it_is(self) -> str:

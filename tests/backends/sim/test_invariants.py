@@ -8,6 +8,7 @@ from splitbrain.plugins.kinds import validated
 from splitbrain.store.findings.fingerprint import all_fingerprints, fingerprint
 from splitbrain.systems import Broken, Invariant, KeyValueMachine, Node, Property, Role, System
 from splitbrain.testing import Cluster, Inconclusive, ViolationFound
+from tests.findings.violations import violations_of
 
 
 class Logged(Invariant):
@@ -92,8 +93,10 @@ def test_harm_to_a_client_leads_and_keeps_its_finding():
 def test_a_broken_invariant_is_a_finding_only_by_itself(kind):
     harm = {"kind": kind, "summary": "", "evidence": {}}
     one, other = ({"kind": "WORD", "summary": "", "evidence": {"word": name}} for name in ("one", "other"))
-    assert [found.id for found in all_fingerprints("mine", [one, harm])] == [fingerprint("mine", [harm]).id]
-    assert fingerprint("mine", [one]).id != fingerprint("mine", [other]).id
+    assert [found.id for found in all_fingerprints("mine", violations_of([one, harm]))] == [
+        fingerprint("mine", violations_of([harm])).id
+    ]
+    assert fingerprint("mine", violations_of([one])).id != fingerprint("mine", violations_of([other])).id
 
 
 def test_what_a_restart_repairs_is_no_broken_invariant():

@@ -22,6 +22,8 @@ from splitbrain.report.explanation import paragraph, render_explanation
 from splitbrain.report.verdict import render_verdict
 from splitbrain.report.witness.dot import render_dot
 from splitbrain.report.witness.page import render_page
+from splitbrain.store.stored_verdict import StoredVerdict
+from splitbrain.support.documents import typed
 from tests.checkers.differential.sequential_types import TYPES, text
 from tests.checkers.differential.small_histories import calls_of, events, linearizable, lines_of
 
@@ -116,11 +118,14 @@ def drawn(history, model, result):
         "replay": None,
     }
     json.dumps(verdict, allow_nan=False)
-    paragraph(verdict)
-    for printed in (render_verdict(verdict), render_explanation(verdict, history, result.certificate)):
+    paragraph(typed(StoredVerdict, verdict))
+    for printed in (
+        render_verdict(typed(StoredVerdict, verdict)),
+        render_explanation(typed(StoredVerdict, verdict), history, result.certificate),
+    ):
         assert all(each.isprintable() for each in printed.split("\n"))
-    render_dot(verdict)
-    page = render_page(verdict, history, result.certificate)
+    render_dot(typed(StoredVerdict, verdict))
+    page = render_page(typed(StoredVerdict, verdict), history, result.certificate)
     assert page.count("<script") == page.count("</script")
 
 

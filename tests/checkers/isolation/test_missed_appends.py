@@ -53,12 +53,12 @@ def test_an_inferred_order_names_its_read_which_is_no_part_of_the_certificate():
         "transaction 6 read x = [1, 3], with 3 but not 2."
     ) in violation.evidence["explanation"]
     assert verdict.certificate["transactions"] == [2, 4]
-    assert title_of(violation.to_json()) == "lost append (G0-realtime)"
+    assert title_of(violation) == "lost append (G0-realtime)"
 
 
 def test_an_append_that_was_read_and_then_replaced_is_titled_as_lost():
     violation = splitbrain.check(in_turn(1, 2, [1, 2], 3, [1, 3])).violations[0]
-    assert title_of(violation.to_json()) == "lost append (incompatible-order)"
+    assert title_of(violation) == "lost append (incompatible-order)"
 
 
 def test_a_lost_update_is_told_by_the_earlier_append():

@@ -14,6 +14,8 @@ from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.store.run_journals import RunResult
+from splitbrain.store.stored_verdict import StoredVerdict
+from splitbrain.support.documents import typed
 from tests.fixtures.results import printed, stored
 from tests.search.real.test_scenarios import first_cases
 
@@ -40,7 +42,7 @@ def verdict_after(space, cases):
 
 
 def voter_and_rivals(verdict):
-    remark = story_of(verdict).remarks[0]
+    remark = story_of(typed(StoredVerdict, verdict)).remarks[0]
     return re.search(r"(\w+) was restarted after answering (\w+), and then asked by (\w+)\.", remark).groups()
 
 

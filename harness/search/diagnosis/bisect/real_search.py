@@ -154,5 +154,5 @@ class RealBisection:
         return any(
             finding.kind == self.wanted.kind
             and (finding.kind != "CRASH" or finding.shape == self.wanted.shape)
-            for finding in fingerprints("", verdict.violations_as_json())
+            for finding in fingerprints("", verdict.found)
         )
