@@ -69,7 +69,7 @@ class NodeExited(NamedTuple):
 
 
 class NodeGaveUp(NamedTuple):
-    """How runs before 0.5.0 recorded a deliberate stop on a "full", "failing" or "damaged" disk.
+    """How a record without `nodes` tells of a deliberate stop on a "full", "failing" or "damaged" disk.
 
     `reason` is the log line that explains it.
     """

@@ -221,7 +221,7 @@ class Schedule:
         share = self.shares[self.test_of(run.number)]
         place = run.number // len(self.shares)
         seconds = run.seconds if run.machine_seconds is None else run.machine_seconds
-        # Up to 0.9.0 a follow-up took the place of its run, and had no `machine_seconds`.
+        # In a journal without `machine_seconds`, a follow-up takes the place of its run.
         if not run.is_follow_up or run.machine_seconds is None:
             share.runs += 1
             self.runs += not share.test.canary

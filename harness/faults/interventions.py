@@ -88,7 +88,7 @@ def _stopping(nodes: tuple[str, ...], actions: list[base.Action]) -> Injection:
 class ExactPowerCut(Intervention):
     """Nodes lose power, and `keep` so many of their unsynced writes.
 
-    Replay files up to 0.12.0 have it. Since then, `power-cut` has that parameter itself.
+    Stored replay files name it. New ones use `power-cut`, which has that parameter itself.
     """
 
     name = "exact-power-cut"

@@ -60,7 +60,7 @@ def check_elections(
         return []
     contested = _first_with_two_leaders(terms)
     if not system.one_leader_per_term:
-        # Before 0.9.0, a leader that named no term was recorded with the term 1.
+        # A stored run may have the term 1 for a leader that named none.
         if contested is None or all(term.number == 1 for term in terms):
             return []
         return [CheckResult(CHECK, "unknown", "notes", f"{contested.sentence} {ADVICE}", cause=Cause.SET_UP)]

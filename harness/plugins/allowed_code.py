@@ -16,9 +16,9 @@ only if it is named, even if it was allowed before.
 
 A stored run or a campaign's file may also name SSH hosts, whose links a run would cut, and a configuration of
 OpenSSH, which can run commands here. They are used only if this user has named or made those hosts before, or
-if `--allow` names the file that they came with. That is remembered too. Releases up to 0.14.0 remembered
-nothing of a run of a built-in system, and all that such a run holds can be forged: an archive or a checkout
-gives its files this user as their owner, and may give them any times. So it needs `--allow` once.
+if `--allow` names the file that they came with. That is remembered too. A stored run of a
+built-in system may never have been remembered, and all that such a run holds can be forged: an archive or a
+checkout gives its files this user as their owner, and may give them any times. So it needs `--allow` once.
 
 Code of this package or of a registered plug-in is always loaded. A program that uses this package as a
 library names its code itself, and is not guarded.

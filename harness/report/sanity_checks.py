@@ -33,7 +33,7 @@ def _missing(clause: str) -> Callable[[Mapping[str, Any]], str]:
 def _outages(when: str) -> Callable[[Mapping[str, Any]], str]:
     """Return a function that describes the outages in a failed sanity check.
 
-    Releases up to 0.11.0 did not store the length of an outage, so the description may lack it.
+    A stored verdict may lack the length of an outage, and then so does the description.
     """
 
     def describe(observed: Mapping[str, Any]) -> str:

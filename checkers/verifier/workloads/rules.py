@@ -160,7 +160,7 @@ def _gaps(facts: Facts, since: Mapping[Hashable, float]) -> Iterator[Found]:
                     gap -= _elements(facts, other)
             if read.invoke in last:
                 yield "missing-elements", read
-            # Up to 0.6.0 the gap of a client's last read had this name, even if another node had the element.
+            # A stored certificate may give this name to the gap of a last read, even if another node had it.
             if gap or read.invoke in last:
                 yield "lost-write", read
             yield LATE, read

@@ -53,7 +53,7 @@ def _is_unrecorded(record: RunRecord) -> bool:
 def _what_releases_knew(record: RunRecord) -> CodeIdentity:
     """Return what identifies a run's code, using only the facts that every release has recorded.
 
-    Up to 0.11.0, a run's record had no `CodeIdentity`.
+    A run's record may have no `CodeIdentity`.
     """
     executed = []
     programs = record.outcome.programs if record.outcome else ()

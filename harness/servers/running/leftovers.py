@@ -9,8 +9,8 @@ Data is removed if it is provably ours, and its run is dead:
 A run that is only suspended, as on a sleeping laptop, is silent too, and would blame the server for the loss
 of its data. So the first look only notes the pulse in the state folder, and a later one removes the data.
 
-Data that the user names is removed at once, unless its pulse changes. Releases up to 0.6.0 made names without
-check digits, so their data is removed only in that way.
+Data that the user names is removed at once, unless its pulse changes. Data whose name has no check
+digits is removed only in that way.
 """
 
 from __future__ import annotations

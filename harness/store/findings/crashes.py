@@ -102,7 +102,7 @@ def cause_of(status: str, log: str, *, with_handler: bool = False) -> Cause:
     `status` is the exit status in words, and `log` is an excerpt of the process's log.
 
     The frames of a signal handler are normally dropped. With `with_handler`, they are kept if the frame that
-    called the handler has no name. That reproduces the IDs that findings had up to release 0.8.0.
+    called the handler has no name. That gives a crash's former ID, which a user's mark may have.
     """
     lines = [line.rstrip() for line in log.splitlines() if line.strip()]
     trampoline = None if with_handler else _unnamed_trampoline(lines)

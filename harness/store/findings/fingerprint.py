@@ -91,7 +91,7 @@ class Fingerprint:
     title: str = field(default="", compare=False)
     """What went wrong, in a few words (`titles.py`)."""
     former_ids: tuple[str, ...] = field(default=(), compare=False)
-    """The IDs that a crash had up to 0.8.0, and that `current_id` can't translate.
+    """The former IDs of a crash, which `current_id` can't translate.
 
     The user may have declared one of them known.
     """

@@ -45,7 +45,7 @@ OUR_HEAD = re.compile(
     rb"SQLite format 3\0(.{52}splt|.*CREATE TABLE runs \([^)]*path TEXT[^)]*verdict TEXT, kinds TEXT)",
     re.DOTALL,
 )
-"""How an index begins. Releases up to 0.15.0 set no application ID, and are known by their columns."""
+"""How an index begins. One without an application ID is known by its columns."""
 SCHEMA_BYTES = 1 << 17
 UNAVAILABLE = (
     *(sqlite3.SQLITE_BUSY, sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_FULL),

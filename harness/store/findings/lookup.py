@@ -50,7 +50,7 @@ def _find_candidates(found: Sequence[Finding], name: str) -> list[Finding]:
     for finding in found:
         if name in (*broader_ids(finding.id), *finding.former_ids):
             return [finding]
-    # Up to 0.8.0, the read of a value that nobody wrote had the ID of a stale read.
+    # The read of a value that nobody wrote may have been stored under the ID of a stale read.
     if renamed := [finding for finding in found if name == as_stale_read(finding.id)]:
         return renamed
     return [finding for finding in found if any(name in full_id for full_id in (finding.id, *finding.also))]

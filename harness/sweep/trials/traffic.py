@@ -328,7 +328,7 @@ class Traffic:
         has_usual_head = any(shape.startswith(f"{message.reply}:") for shape in point.unlike or ())
         if has_usual_head and not opened.has_whole_reply:  # only its body will tell
             return None
-        # In the plans of 0.5.0, labels have no digits.
+        # The labels of a stored plan may have no digits.
         labels = (message.label, re.sub(r"\d+", "?", message.label))
         if (point.asker, point.asked) != (message.asker, message.asked) or point.label not in labels:
             return None
