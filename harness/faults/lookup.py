@@ -35,6 +35,8 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
         raise UsageError(
             f"{name!r} is not the name of a fault. Put a colon before each parameter, as in slow:delay=0.2."
         )
+    if aim == "":
+        raise UsageError(f"{name} names no target; write one after the @, as in {plain}@leader.")
     adapters_faults = parts.faults_of_servers(system) if is_adapter(system) else {}
     if plain in adapters_faults:
         found = registry.Plugin(plain, plain, None, adapters_faults[plain])

@@ -17,7 +17,7 @@ from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.space import open_space as real_space
 from splitbrain.search.task import Task, case_of
 from splitbrain.simulation.check_case import assess
-from splitbrain.simulation.edits import without_chases
+from splitbrain.simulation.edits import as_played
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.options import RunOptions
 from splitbrain.spec.resolve import resolve
@@ -89,7 +89,7 @@ def test_held_answers_reach_a_node_that_is_still_cut_off():
 def test_the_strikes_alone_repeat_the_run(seed):
     case = draw_chase(open_space("raft", (), Limits()), seed)
     outcome = ran(case)
-    plain = without_chases(case, outcome)
+    plain = as_played(case, outcome)
     assert all(each.when is None for each in plain.plan.faults)
     assert ran(plain).trace.digest() == outcome.trace.digest()
 

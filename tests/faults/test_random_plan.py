@@ -140,8 +140,7 @@ def test_targets_mix_the_leader_with_random_nodes_and_wild_ones_occur():
     plans = [draw(seed=seed, duration=duration) for seed in range(100) for duration in (20.0, 120.0)]
     entries = [entry for plan in plans for entry in plan.faults]
     kills = Counter(entry.target for entry in entries if entry.fault == "kill")
-    assert kills["leader"] > kills["all"] > 0
-    assert kills["minority"] > 0
+    assert min(kills["leader"], kills["all"], kills["minority"]) > 0
     shapes = Counter(
         entry.parameters["shape"] for entry in entries if entry.fault == "partition" and entry.at
     )

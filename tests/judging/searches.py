@@ -165,6 +165,7 @@ class Machine:
         if not self.has_ended(run):
             run = TimedRun(self.world, run.plan, run.began, self.now - run.began)
         folder.mkdir(parents=True)
+        (folder / "run.json").write_text("{}")  # or a store would take it for somebody else's folder
         self.runs[folder] = run
         return stored(run.judged(folder).to_json())
 

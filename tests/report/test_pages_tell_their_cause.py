@@ -69,7 +69,7 @@ def test_a_loss_at_another_time_is_another_violation():
 
 
 def test_a_member_that_stays_behind_is_drawn_and_told_up_to_its_peers_last_position():
-    n3 = lanes(VERDICT, {"n1": [], "n3": []}, {}, 45 * SECOND)[-1]
+    n3 = lanes(typed(StoredVerdict, VERDICT), {"n1": [], "n3": []}, {}, 45 * SECOND)[-1]
     assert n3["spans"] == [[10_000_000, 44_000_000, "stuck", "stays behind: it stops, its peer goes on"]]
     *_, stall, peer = tell(LAG, CONTEXT, []).rows
     assert (stall.time, stall.node, stall.is_wrong) == (10.0, "n3", True)

@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 from splitbrain.faults.plan import Plan, PlannedFault
+from splitbrain.judging.rules.attempts import Attempts
 from splitbrain.runner.pacing import Pacer
 from splitbrain.systems.contract import SECOND
 
@@ -16,7 +17,7 @@ def pacer_of(*faults, **more):
         for number, (fault, target) in enumerate(faults)
     ]
     nemesis = SimpleNamespace(deliver=lambda order, _now: handed.append(order.entry))
-    return Pacer(Plan(1, 9.0, faults=tuple(entries), **more), nemesis, ROLES), handed
+    return Pacer(Plan(1, 9.0, faults=tuple(entries), **more), nemesis, ROLES, Attempts()), handed
 
 
 def test_a_plan_keeps_its_times_unless_the_nodes_are_late_for_its_first_fault():
@@ -34,3 +35,13 @@ def test_past_its_limit_a_paced_plan_goes_on_only_for_a_new_kind_or_role():
     while pacer.begin_group(20 * SECOND):
         pass
     assert ([fault.id for fault in handed], pacer.kinds_left_out) == (["f0", "f2", "f3"], ())
+
+
+def test_a_group_may_end_a_little_past_the_limit_and_one_that_is_left_out_leaves_no_gap():
+    times = (1.0, 1.0), (3.0, 20.0), (24.0, 4.0), (29.0, 4.0)
+    entries = tuple(PlannedFault(f"f{at:g}", "kill", lasts, at) for at, lasts in times)
+    handed = []
+    nemesis = SimpleNamespace(deliver=lambda order, _now: handed.append((order.entry.id, order.entry.at)))
+    pacer = Pacer(Plan(1, 33.0, faults=entries, paced=True, limit=33.0), nemesis, ROLES, Attempts())
+    assert [pacer.begin_group(now * SECOND) for now in (0, 30, 35)] == [True, True, False]
+    assert handed == [("f1", 1), ("f24", 31)]

@@ -47,7 +47,9 @@ def maintain(cluster, node, task):
 @pytest.mark.cluster
 def test_a_task_is_repeated_until_it_succeeds_even_after_its_window(kept):
     done = maintain(kept, "n3", "third-time")
-    assert done.outcome == {"on": "n3", "attempts": 3, "result": 3, "successes": 1}
+    [call] = done.outcome["calls"]
+    assert call == {"on": "n3", "attempts": 3, "result": 3, "time": call["time"]}
+    assert 0 < call["time"] <= kept.cluster.now()
 
 
 @pytest.mark.costly

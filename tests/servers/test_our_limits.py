@@ -43,6 +43,15 @@ def test_a_power_cut_counts_if_it_reaches_some_data(fuse, judged, tmp_path, targ
     assert any("gateway had written no data to node.folder" in remark for remark in verdict["remarks"])
 
 
+def test_a_power_cut_that_reaches_only_a_pid_file_does_not_count(fuse, judged, tmp_path):
+    elsewhere = """def start(self, node):
+        return ["sh", "-c", 'echo $$ >toy.pid; cd "$HOME"; exec "$@"', "sh", *super().start(node)]
+    """
+    faults = plan(tmp_path, {"fault": "power-cut", "at": 1, "for": 0.5})
+    ended = judged("run", variant(tmp_path, elsewhere), "--plan", faults, "--rate", 60)
+    assert ended.failed_sanity_checks == {"faults-took-effect"}
+
+
 def test_a_disk_that_dies_makes_the_run_unknown(fuse, started, tmp_path, wait_until):
     faults = plan(tmp_path, {"fault": "power-cut", "at": 50, "for": 1}, duration=60)
     run = started(f"{TOY}:Toy", "--plan", faults)

@@ -228,7 +228,7 @@ def test_a_fault_is_aimed_at_the_links_between_two_roles_in_a_run_and_in_a_searc
     [
         ("kill@wroker", "did you mean worker"),
         ("kill@worker/db", "only a network fault"),
-        ("kill@", "no role ''"),
+        ("kill@", "names no target"),
     ],
 )
 def test_a_wrong_aim_is_refused(tmp_path, fault, said):

@@ -1,11 +1,14 @@
 """What a case refers to follows when parts of it go or move."""
 
+import pytest
 from msgspec.structs import replace
 
 from splitbrain.backends.sim.environment import Environment
 from splitbrain.backends.sim.overrides import Address, CrashPoint, Override
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
+from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.edits import (
+    as_played,
     cut_off,
     incidents,
     moved_up,
@@ -162,3 +165,19 @@ def test_the_last_operations_of_a_workload_are_spelled_out_as_well():
         return sorted(({**line, "index": 0} for line in lines), key=lambda line: line["process"])
 
     assert by_client(again.lines) == by_client(first.lines)
+
+
+@pytest.mark.costly
+def test_the_faults_of_a_plain_run_keep_the_times_at_which_they_came():
+    prepared = prepare(
+        RunOptions("raft", on="sim", faults=("partition", "kill"), seed=1, time_limit=15, rate=20)
+    )
+    first = simulate(prepared.spec, prepared.resolved)
+    fixed = as_played(prepared.spec, first)
+    assert prepared.spec.plan.paced
+    assert not fixed.plan.paced
+    assert [fault.instant for fault in fixed.plan.faults] != [
+        each.instant for each in prepared.spec.plan.faults
+    ]
+    again = simulate(fixed, prepared.resolved)
+    assert again.played == first.played

@@ -96,7 +96,7 @@ class Partition(Fault):
             return Draw(room.target("one") if room.aim and shape == "one-way" else None, parameters)
         if room.turn % 2 == 0 and room.cluster.leaders:
             return Draw(None, {"shape": "leader-alone"})
-        if not room.aim and 1 < minority(size) <= room.spare:
+        if not room.aim and 1 < minority(size) <= room.spare and room.turn % 4 in (0, 1):
             return Draw(None, {"shape": "halves"})
         return Draw(room.target("one") if room.aim else None, {"shape": "one-node"})
 

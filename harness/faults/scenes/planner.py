@@ -107,9 +107,12 @@ class Planner:
         """
         turn = self.turns[name]
         self.turns[name] += 1
-        # If the system has a leader, every other turn is for the leader, so the role changes only after two.
-        place = list(self.faults).index(name) + turn // (2 if self.cluster.leaders else 1)
-        room = self.rooms[place % len(self.rooms)]
+        lap, step = divmod(turn, len(self.rooms) + bool(self.cluster.leaders))
+        # The kinds begin at roles far apart, so that even a short run hits many roles.
+        first = list(self.faults).index(name) * max(1, len(self.rooms) // len(self.faults))
+        room = self.rooms[(first + step) % len(self.rooms)]
+        if self.cluster.leaders:  # the leader comes first, and then each role: a fault takes it on even turns
+            turn = 2 * lap + bool(step)
         if not has_leader:
             room = room._replace(cluster=dataclasses.replace(room.cluster, leaders=()))
         is_wild = may_be_wild and turn > 0 and self.random.random() < WILD_PROBABILITY
