@@ -144,6 +144,7 @@ def test_any_number_may_stand_in_quotes(tmp_path):
     assert plan_of(tmp_path, text.format('"')) == plan_of(tmp_path, text.format(""))
 
 
+@pytest.mark.costly
 def test_a_plan_may_have_letters_that_the_locale_lacks(tmp_path):
     (tmp_path / "night.toml").write_bytes('hours = 1\n[[tests]]\nsystem = "raft" # für\n'.encode())
     command = [sys.executable, "-m", "splitbrain", "campaign", "night.toml", "--dry-run"]

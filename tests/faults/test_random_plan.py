@@ -136,6 +136,7 @@ def test_no_scene_takes_all_nodes_with_a_fault_that_the_system_does_not_claim_to
     assert "restart of all nodes" not in names(draw(abilities=Abilities(untolerated=["kill"])))
 
 
+@pytest.mark.costly
 def test_targets_mix_the_leader_with_random_nodes_and_wild_ones_occur():
     plans = [draw(seed=seed, duration=duration) for seed in range(100) for duration in (20.0, 120.0)]
     entries = [entry for plan in plans for entry in plan.faults]
@@ -277,6 +278,7 @@ def test_the_last_of_eight_hours_has_faults_as_many_and_as_long_as_five_minutes_
     assert plan.faults[-1].planned_end <= plan.duration
 
 
+@pytest.mark.costly
 def test_a_run_that_would_have_too_many_faults_is_refused():
     with pytest.raises(UsageError, match=r"limit on faults in a plan is 25,000, not .*--time-limit"):
         draw(duration=1_000_000.0)

@@ -247,6 +247,7 @@ def test_the_decimal_mark_of_one_table_holds_for_another_that_shows_none(write):
     assert (put.value, get.result) == (1200, 1200)
 
 
+@pytest.mark.costly
 def test_members_whose_names_never_repeat_take_linear_memory(write):
     def peak(count):
         file = write(as_json(*(operation("put", {f"user{at}": at}, 2 * at) for at in range(count))))
@@ -261,6 +262,7 @@ def test_members_whose_names_never_repeat_take_linear_memory(write):
     assert peak(4000) < 3 * peak(2000)
 
 
+@pytest.mark.costly
 def test_fields_with_ever_new_names_are_one_question_or_past_the_limit(write, refusal):
     spans = as_json(*(operation("put", at, 2 * at, spans={f"a{at}": 3}) for at in range(300)))
     assert [each.path for each in read_history(write(spans)).log.questions] == ["spans"]

@@ -43,6 +43,7 @@ def check_fates(seeds, folder):
             assert fate == "right" or (fate == "asked" and way.startswith("damaged")), (seed, way)
 
 
+@pytest.mark.costly
 def test_no_damage_to_a_line_reverses_a_verdict(tmp_path):
     check_fates(range(100), tmp_path)
 

@@ -99,6 +99,7 @@ def test_without_a_limit_a_search_goes_on_while_it_has_no_pass(space):
     assert verdict["seconds"] > 200
 
 
+@pytest.mark.costly
 def test_a_limit_of_the_user_is_used_up(space):
     budget = budget_of(ExploreOptions(system="modelled", seconds=300, jobs=1))
     assert searched(space, World(budget=budget))[0]["seconds"] > 270

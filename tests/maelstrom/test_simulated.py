@@ -81,6 +81,7 @@ def test_any_way_of_reading_standard_input_works(program, loop):
     assert list(verdicts(program(ECHO + loop), "echo", [0])) == [True]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("source", "sentence"),
     [

@@ -59,6 +59,7 @@ def test_a_rule_that_a_bug_breaks_is_still_that_rule():
     assert rules_of(AckBeforeSync) == rules_of(KvNode)
 
 
+@pytest.mark.costly
 def test_measuring_changes_nothing(parted):
     chosen = case(ALONE, PAUSE)
     resolved = resolve(chosen)

@@ -127,6 +127,7 @@ def test_an_outage_is_not_shrunk_to_fewer_nodes_than_the_system_needs():
     assert judged(mended)[0].kinds == ()
 
 
+@pytest.mark.costly
 def test_final_reads_that_have_never_worked_prove_no_stall():
     first, _ = judged(short_case(f"{STALLING.with_name('flawed.py')}:Unreadable"))
     assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)

@@ -23,6 +23,7 @@ def store(tmp_path, monkeypatch):
     Path("store").mkdir()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("table", ["customers (name)", "runs (id, path TEXT)", None])
 def test_a_file_with_the_name_of_the_index_stays(table, capsys):
     file = Path("store/index.sqlite")

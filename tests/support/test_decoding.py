@@ -33,6 +33,7 @@ def history(form, *operations):
     return "process,type,f,value\n" * (form == "csv") + "".join(lines)
 
 
+@pytest.mark.costly
 @given(st.text(), st.sampled_from(ENCODINGS), st.integers(2, 40))
 def test_unicode_is_read_exactly_in_pieces_of_any_size(text, encoding, size):
     if encoding != "utf-8":

@@ -83,6 +83,7 @@ VALUES = [
 ]
 
 
+@pytest.mark.costly
 @given(st.lists(st.tuples(st.sampled_from(["read", "write"]), st.sampled_from(VALUES)), max_size=5))
 def test_masking_never_changes_the_verdict_on_a_history(operations):
     secrets = secrets_in(A_KEY="secret-1", B_KEY="secret-2", C_KEY="hunter")

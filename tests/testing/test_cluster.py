@@ -72,6 +72,7 @@ def test_any_steps_add_up_to_a_case_that_gives_the_same_run(system, seed):
     assert again.ending == driven.ending
 
 
+@pytest.mark.costly
 def test_an_operation_goes_to_its_node_alone_and_refusals_are_no_outage():
     with Cluster("raft", nodes=3) as cluster:
         follower = cluster.others(cluster.leader())[0]
@@ -80,6 +81,7 @@ def test_an_operation_goes_to_its_node_alone_and_refusals_are_no_outage():
         assert cluster.call("read", "x") is None
 
 
+@pytest.mark.costly
 def test_a_run_ends_although_its_last_operation_is_never_answered():
     with Cluster("raft", nodes=3, operation_timeout=5) as cluster:
         refused = cluster.invoke("read", "x", at=cluster.others(cluster.leader())[0])

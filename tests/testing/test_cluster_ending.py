@@ -254,6 +254,7 @@ def test_after_the_block_a_test_sees_what_its_steps_have_left():
     assert len(cluster.sent(dest="clients")) == sent
 
 
+@pytest.mark.costly
 def test_nothing_is_demanded_after_a_fault_that_is_not_tolerated():
     cluster = Cluster(OneDurable, settings={"refuses": "read write"}).start()
     cluster.call("put", "x", "a")

@@ -93,6 +93,7 @@ def test_a_good_share_of_cas_applies_and_a_good_share_compares_unequal(workload)
     assert 0.1 < unequal / len(cas) < 0.7
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("workload", [RegisterWorkload(), KvWorkload()])
 def test_a_key_retires_after_its_operations_and_is_revisited_by_reads_alone(workload):
     events = invoked(usual_run(type(workload)))

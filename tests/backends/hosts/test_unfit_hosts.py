@@ -25,6 +25,7 @@ def failure_of(command: list[str], folder, **options):
     return check([host], patience=20.0)["h1"].failure
 
 
+@pytest.mark.costly
 def test_a_host_of_another_architecture_needs_a_python_of_its_own(tmp_path):
     for name, script in {"python3": "exit 1", "uname": "echo Linux s390x"}.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")

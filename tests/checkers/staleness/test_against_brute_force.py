@@ -91,6 +91,7 @@ def compare(seed):
     return result.valid
 
 
+@pytest.mark.costly
 def test_a_few_small_histories_get_the_verdict_of_brute_force():
     assert {compare(seed) for seed in range(150)} >= {True, False, "stale"}
 

@@ -129,6 +129,7 @@ def test_no_window_on_a_linearizable_key_is_refuted(written, refuted_by, lineari
             assert verify(certificate, history).holds is False, certificate
 
 
+@pytest.mark.costly
 @BOUNDED
 @given(histories(KV, most=7))
 def test_the_plain_walk_finds_an_order_exactly_if_there_is_one(written, order_of, linearizable, lines):

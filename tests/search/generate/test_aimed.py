@@ -97,6 +97,7 @@ def test_a_state_is_late_if_no_run_of_the_first_half_reached_it():
     assert (told["states"], told["late_states"], told["last_new_state"]) == (3, 1, 3)
 
 
+@pytest.mark.costly
 def test_a_search_names_the_faults_that_it_could_have_used_and_did_not():
     extent = Extent()
     extent.add(1, 3, [], ["kill", "lossy"])
