@@ -60,7 +60,7 @@ def test_another_trace_of_the_same_code_names_the_version_that_recorded_it(stale
     repetition = repeat(changed)
     assert not repetition.same
     assert "This run went differently from the recorded one" in repetition.remarks[0]
-    assert "changed since splitbrain 0.0.7" in repetition.remarks[0]
+    assert "splitbrain 0.0.7 made it, and only that release repeats it exactly" in repetition.remarks[0]
     assert repetition.assessment.kinds == ("LIN",)
 
 

@@ -109,4 +109,5 @@ def test_a_valid_run_takes_twelve_lines_besides_what_it_left_out_and_verbose_add
     main(["check", str(run), "--verbose"])
     told = capsys.readouterr().out
     assert "99th percentile" in told
-    assert len(re.findall(r"\d\.\d\d s to +\d\.\d\d s  kill: n1", told)) == 2
+    kills = json.loads((run / "verdict.json").read_text())["context"]["faults"]
+    assert len(re.findall(r"\d\.\d\d s to +\d\.\d\d s  kill: n1", told)) == len(kills) > 1
