@@ -11,9 +11,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 Argument = TypeVar("Argument")
+Result = TypeVar("Result")
 
 
-def in_this_namespace(work: Callable[[Argument], None]) -> Callable[[Argument], None]:
+def in_this_namespace(work: Callable[[Argument], Result]) -> Callable[[Argument], Result]:
     """Return a function that has a fork of this process do `work`, and passes its OSError on.
 
     The fork ends when this process does.
@@ -26,19 +27,21 @@ def in_this_namespace(work: Callable[[Argument], None]) -> Callable[[Argument], 
             os._exit(0)
     theirs.close()
 
-    def ask(argument: Argument) -> None:
+    def ask(argument: Argument) -> Result:
         ours.send(argument)
+        answer: Result | OSError
         try:
-            error = ours.recv()
+            answer = ours.recv()
         except EOFError:
-            error = OSError("The process that runs sudo has ended.")
-        if error is not None:
-            raise error
+            answer = OSError("The process that runs sudo has ended.")
+        if isinstance(answer, OSError):
+            raise answer
+        return answer
 
     return ask
 
 
-def _serve(pipe: Connection, work: Callable[[Argument], None]) -> None:
+def _serve(pipe: Connection, work: Callable[[Argument], Result]) -> None:
     signal.set_wakeup_fd(-1)
     # The controller and the guard wait for the ends of the agent's pipes.
     os.closerange(0, pipe.fileno())
@@ -46,8 +49,6 @@ def _serve(pipe: Connection, work: Callable[[Argument], None]) -> None:
     while True:
         argument = pipe.recv()
         try:
-            work(argument)
+            pipe.send(work(argument))
         except OSError as error:
             pipe.send(error)
-        else:
-            pipe.send(None)

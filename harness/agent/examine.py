@@ -28,10 +28,10 @@ from typing import TYPE_CHECKING, Any
 
 from . import privileges
 from .bootstrap import say
+from .claims import identity
 from .commands import UndoJournal, undo_all
 from .devices import HostDevices
 from .event_loop import Loop
-from .host import identity
 from .leftovers import undo
 from .network.firewall import check_source_address, find_firewall
 from .network.host_links import EVERYWHERE

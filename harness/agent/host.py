@@ -3,6 +3,7 @@
     {"reserve": {nodes, ports: [first, last]}} -> {"network": {addresses, services}} of this host, and
                                                   {"reserved": {node: [client port, peer port]}}
                                                   or {"unfit": {"step": "ports", "why": text}}
+    {"claim": run}                             -> {"claimed": the run that has this host, or ""} (`claims.py`)
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
     {"measure": {sent}}                        -> {"measured": {sent, load}}
     {"services": {address: ports}}             follows any host's "network", which it repeats when they change
@@ -34,6 +35,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import privileges, user_code
+from .claims import HOST, Claim, identity
 from .guard import Guard
 from .leftovers import CLOSED, clean, end
 from .load import measure_load
@@ -65,6 +67,7 @@ class HostAgent(Supervisor):
         super().__init__(guard)
         self._directory = directory
         self._reserved: list[socket.socket] = []
+        self._claim = Claim(HOST)
         self._in_order = False
         self.mounts = ExitStack()
         self.pipe.write({"host": {"identity": identity(directory.parent), "pid": os.getpid()}})
@@ -79,6 +82,11 @@ class HostAgent(Supervisor):
             self.pipe.write({"measured": {**message["measure"], "load": measure_load()}})
         elif "reserve" in message:
             self._reserve(**message["reserve"])
+        elif "claim" in message:
+            holder = self._claim.take(message["claim"])
+            if not holder:  # the ports of a run that has just left are nobody's services
+                self.pipe.write({"network": {"addresses": own_addresses(), "services": open_ports()}})
+            self.pipe.write({"claimed": holder})
         elif "services" in message:
             if self._site is not None:
                 self._site.bystanders.update(message["services"])
@@ -154,6 +162,10 @@ class HostAgent(Supervisor):
             if self._in_order and self._site is not None:
                 self._hand_over_data(self._site.config)
 
+    def release(self) -> None:
+        """Let other runs have this host."""
+        self._claim.release()
+
     def _hand_over_data(self, config: Mapping[str, Any]) -> None:
         for node in self.nodes.values():
             if "container" in node.launch:  # its volumes may hold secrets
@@ -172,19 +184,6 @@ class HostAgent(Supervisor):
             self.pipe.flush(stretched(TRANSFER_TIMEOUT_SECONDS))
 
 
-def identity(folder: Path) -> tuple[str, str]:
-    """Return two IDs that are the same under any host name: one for this machine, and one for `folder`.
-
-    The machine's ID consists of its boot ID and its network namespace.
-    """
-    with suppress(OSError):
-        network = Path("/proc/self/ns/net").stat()
-        place = folder.stat()
-        boot = Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
-        return f"{boot}/{network.st_ino}", f"{place.st_dev}-{place.st_ino}"
-    return socket.gethostname(), str(folder)
-
-
 def main() -> None:
     """Run the agent over standard input and output, in the folder that its argument names."""
     directory = Path(sys.argv[2])
@@ -198,5 +197,6 @@ def main() -> None:
             agent.run()
     finally:
         guard.close()
+        agent.release()
     agent.pipe.write({"closed": {}})
     agent.pipe.flush(stretched(TRANSFER_TIMEOUT_SECONDS))

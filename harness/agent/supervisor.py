@@ -16,7 +16,7 @@ It reads commands as JSON lines from its standard input and writes events to its
 and without being asked: {"started": {node, pid}}, {"up": {node, pid, client}}, {"down": {node}},
 {"ended": {node, fields of `backends.incarnations.IncarnationRecord`}}, {"noted": {node, kind, fields}},
 {"triggered": {node, trigger, effect}}, {"points": {node, seen}},
-{"program": {node, path, image, version}}, {"aborted": {sentence, log}}.
+{"program": {node, path, image, version}}, {"outside": {node, files, ports}}, {"aborted": {sentence, log}}.
 
 An incarnation is one process of a node. The main loop waits for commands, for the nodes' messages and for
 timers, and reaps children. When a process ends, `_handle_state_change` tells a kill that was ordered from an
@@ -71,6 +71,8 @@ RESTART_SECONDS = 0.5
 """The pause before a restart policy starts a node again, so that a crash loop leaves the others some CPU."""
 OPEN_FILE_LIMIT = 10_240
 """The open file limit to request. It is the most that macOS grants any user."""
+OUTSIDE_LOOKS_SECONDS = (0.0, 1.0)
+"""When, after a node first came up, its open files are looked at. It may open some only for a client."""
 GRACE_SECONDS = 0.5
 """How long nodes may take to stop by themselves at the end of a run."""
 
@@ -94,6 +96,7 @@ class Supervisor:
         self._actions = Actions(self)
         self._children: Children | None = None
         self._log_times: LogTimes | None = None
+        self._looked_at: set[str] = set()
         self._opened = False
         self._closing = False
         self._refused = False
@@ -258,10 +261,32 @@ class Supervisor:
         self.pipe.write({"up": {"node": node.name, "pid": incarnation.pid, "client": ports["client"]}})
         node.devices.tell_disk("ready")
         self._actions.started(node.name, {"pid": incarnation.pid})
+        # A container has files of its own, and a node that we fork does no I/O itself.
+        is_confined = (
+            node.launch.get("may_fork")
+            or "container" in node.launch
+            or node.launch.get("build", {}).get("image")
+        )
+        if not (is_confined or node.name in self._looked_at):
+            self._looked_at.add(node.name)
+            for seconds in OUTSIDE_LOOKS_SECONDS:
+                self.loop.after(seconds, partial(self._report_outside, node))
         all_are_ready = all(other.incarnation and other.incarnation.ready for other in self.nodes.values())
         if all_are_ready and not self._opened:
             self._opened = True
             self.pipe.write({"opened": True})
+
+    def _report_outside(self, node: NodeProcess) -> None:
+        from .outside import files_outside, ports_outside
+
+        if node.incarnation is None or self._site is None:
+            return
+        pid = node.incarnation.pid
+        own = [self._site.folder, Path(self._site.directory)]
+        own += [Path(node.launch["folder"]).parent] if "folder" in node.launch else []
+        address = node.launch.get("address", "")
+        ports = ports_outside(pid, address) if address.startswith("127.") else []
+        self.pipe.write({"outside": {"node": node.name, "files": files_outside(pid, own), "ports": ports}})
 
     # Process state changes
 

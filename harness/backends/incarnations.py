@@ -96,6 +96,10 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
     lives: list[IncarnationRecord] = []
     has_hidden_children: bool = False
     """Whether the node has started processes whose exits this machine does not report."""
+    files_outside: tuple[str, ...] = ()
+    """The files that it was seen to write outside its own folders."""
+    ports_outside: tuple[str, ...] = ()
+    """On the loopback, each ADDRESS:PORT other than its own address at which it was seen to listen."""
 
     @property
     def is_server(self) -> bool:

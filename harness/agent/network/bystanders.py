@@ -4,6 +4,9 @@ A server's ports are its own business, so the faults match all traffic between t
 watches which ports of its host are somebody else's (`ports.py`), and the controller passes each change on to
 all agents. The rules let the packets of those ports pass, on the service's host and on that of its client.
 
+What a host forwards, and protocols other than TCP and UDP, such as keepalived's VRRP, are never a server's.
+They pass too.
+
 A node may itself use such a service on a peer's host, and then has to lose it in a partition. So the service
 is not spared on that node's host. If another program there is connected to it too, the fault is refused.
 """
@@ -19,7 +22,7 @@ from .sockets import all_sockets, held_below
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from .ports import Port, Ports
+    from .ports import Ports, Service
     from .sockets import Protocol
 
 
@@ -32,7 +35,7 @@ class Bystanders:
     def __init__(
         self,
         here: str,
-        services: Mapping[str, Sequence[Port]],
+        services: Mapping[str, Sequence[Service]],
         aliases: Mapping[str, Sequence[str]],
         ports: Ports | None = None,
     ) -> None:
@@ -43,15 +46,16 @@ class Bystanders:
         self.on_change: Callable[[], None] = lambda: None
         self.update(services)
 
-    def update(self, services: Mapping[str, Sequence[Port]]) -> None:
+    def update(self, services: Mapping[str, Sequence[Service]]) -> None:
         """Take note of the services that the hosts have now."""
-        self._own = [(protocol, port) for protocol, port in services.get(self._here, ())]
+        self._own = services.get(self._here, ())
         self._of_peers = {
             (address, protocol, port): host
             for host, found in services.items()
             if host != self._here
+            for protocol, port, own in found
             for address in (host, *self._aliases.get(host, ()))
-            for protocol, port in found
+            if own in ("", address)
         }
         self._used &= self._of_peers.keys()
         with suppress(OSError):  # the former rules stay, and the fault's end reports a broken firewall
@@ -80,8 +84,10 @@ class Bystanders:
         """Yield the rules that let the packets of other services pass. They come before those of faults."""
         for leaving in (False, True):
             accept = Rule(None, action="accept", leaving=leaving)
-            for protocol, port in self._own:
-                yield accept._replace(protocol=protocol, port=port)
+            if self._ports is not None:
+                yield from (accept._replace(protocol="other"), accept._replace(route="forwarded"))
+            for protocol, port, own in self._own:
+                yield accept._replace(protocol=protocol, port=port, address=own or None)
             for address, protocol, port in sorted(self._of_peers.keys() - self._used):
                 yield accept._replace(peer=address, protocol=protocol, peer_port=port)
 

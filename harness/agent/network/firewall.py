@@ -53,8 +53,11 @@ class Rule(NamedTuple):
     counter: str | None = None
     """By default, drops count as "dropped", or as "lost" if by chance. "" counts nothing."""
     leaving: bool = False
-    protocol: Literal["tcp", "udp", "icmpv6"] = "tcp"
-    """The protocol to which the ports refer. A rule without a port matches all protocols if this is "tcp"."""
+    protocol: Literal["tcp", "udp", "icmpv6", "other"] = "tcp"
+    """The protocol to which the ports refer. A rule without a port matches all protocols if this is "tcp".
+
+    "other" is all but TCP and UDP, and can only be accepted.
+    """
     header_words: int | None = None
     """Match only TCP segments without data whose header has this length."""
     peer_port: int | None = None
@@ -62,10 +65,18 @@ class Rule(NamedTuple):
     """Match only the TCP segment with which a listener accepts a connection."""
     is_remembered: bool = False
     """Match only what arrives from an address that was remembered. That needs a `peer`, for its family."""
+    address: str | None = None
+    """Match only packets to or from this address of the host."""
+    route: Literal["", "local", "forwarded"] = ""
+    """Match only packets to one of this host's addresses, or those that it passes on for others."""
+    user: int | Literal["any"] | None = None
+    """Match only what leaves a socket of this user, or of any. The kernel's own packets have none."""
+    only: Literal["", "tcp", "udp"] = ""
+    """Narrows a rule without a port to one protocol."""
 
     @property
     def ipv6(self) -> bool:
-        return ":" in (self.peer or "") or self.protocol == "icmpv6"
+        return ":" in (self.peer or self.address or "") or self.protocol == "icmpv6"
 
     @property
     def family(self) -> str:
@@ -118,6 +129,10 @@ class Firewall(ABC):
         """Replace all our rules. Raises OSError, and changes nothing, if the firewall refuses."""
 
     @abstractmethod
+    def is_whole(self) -> bool:
+        """Return whether all our rules are still there."""
+
+    @abstractmethod
     def counts(self) -> Counter[str]:
         """Return the packets of each counter since the run began."""
 
@@ -140,11 +155,14 @@ class Nftables(Firewall):
 
     def replace(self, rules: Sequence[Rule]) -> None:
         self._journal.add(["nft", "delete", "table", "inet", self._name])
-        if self._rule_count and len(self._listed("rule")) != self._rule_count:
+        if not self.is_whole():
             self.on_loss(RULES)
         run(["nft", "-f", "-"], self._script(rules))
         self._there = True
         self._rule_count = len(rules) if any(rule.action != "accept" for rule in rules) else 0
+
+    def is_whole(self) -> bool:
+        return not self._rule_count or len(self._listed("rule")) == self._rule_count
 
     def _listed(self, kind: str) -> list[dict[str, Any]]:
         """Return each "rule" or "counter" of our table, or nothing if the table is gone."""
@@ -175,7 +193,18 @@ class Nftables(Firewall):
         action = {"count": "", "remember": remember}.get(rule.action, rule.action)
         counter = f"counter name {rule.counted_as}" if rule.counted_as else ""
         chain = "leaving" if rule.leaving else "arriving"
-        return " ".join(filter(None, [chain, *cls._conditions(rule), counter, action]))
+        return " ".join(filter(None, [chain, *cls._origin(rule), *cls._conditions(rule), counter, action]))
+
+    @staticmethod
+    def _origin(rule: Rule) -> list[str]:
+        own = "saddr" if rule.leaving else "daddr"
+        routes = {"": "", "local": "fib daddr type local", "forwarded": f"fib {own} type unicast"}
+        return [
+            f"{rule.family} {own} {rule.address}" if rule.address else "",
+            routes[rule.route],
+            "" if rule.user is None else f"meta skuid {'>= 0' if rule.user == 'any' else rule.user}",
+            "meta l4proto != { 6, 17 }" if rule.protocol == "other" else "",
+        ]
 
     @staticmethod
     def _conditions(rule: Rule) -> list[str]:
@@ -232,19 +261,18 @@ class Iptables(Firewall):
         run(["iptables-restore", "-w", "--noflush", "--test"], self._script({False: list(SAMPLE)}, [False]))
 
     def replace(self, rules: Sequence[Rule]) -> None:
+        rules = _without_other_protocols(rules)
         saved = self._saved()
         before = self._counts_in(saved)
+        if not self._is_whole(saved):
+            self.on_loss(RULES)
         families = {False, *(rule.ipv6 for rule in rules)}
         for command, ipv6 in (("iptables", False), ("ip6tables", True)):
             had = self._installed.get(command, {})
             hooked = {leaving for leaving in had if self._is_hooked(leaving, saved[command])}
-            for leaving, former in had.items():
-                is_whole = leaving in hooked and len(self._packets(leaving, saved[command])) == len(former)
-                if former and not is_whole:
-                    self.on_loss(RULES)
             chains: dict[bool, list[Rule]] = {leaving: [] for leaving in had}
             for rule in rules:
-                is_for_any_address = rule.peer is None and not rule.ipv6
+                is_for_any_address = rule.peer is None and rule.address is None and not rule.ipv6
                 if rule.ipv6 == ipv6 or (is_for_any_address and ipv6 in families):
                     chains.setdefault(rule.leaving, []).append(rule)
             if chains and not had:
@@ -257,6 +285,18 @@ class Iptables(Firewall):
                 run([f"{command}-restore", "-w", "--noflush"], self._script(chains, chains.keys() - hooked))
                 self._installed[command] = chains
         self._before = before
+
+    def is_whole(self) -> bool:
+        return self._is_whole(self._saved())
+
+    def _is_whole(self, saved: Mapping[str, str]) -> bool:
+        return all(
+            self._is_hooked(leaving, saved[command])
+            and len(self._packets(leaving, saved[command])) == len(rules)
+            for command, chains in self._installed.items()
+            for leaving, rules in chains.items()
+            if rules
+        )
 
     def _plan_to_delete_new_table(self, family: str) -> None:
         """If our iptables table doesn't exist yet, record that it is to be deleted after the run.
@@ -277,9 +317,26 @@ class Iptables(Firewall):
         lines += [self._words(rule) for rules in chains.values() for rule in rules]
         return "\n".join([*lines, "COMMIT", ""])
 
+    @staticmethod
+    def _origin(rule: Rule) -> list[str]:
+        own, side = ("-s", "src") if rule.leaving else ("-d", "dst")
+        routes = {
+            "": "",
+            "local": "-m addrtype --dst-type LOCAL",
+            "forwarded": f"-m addrtype --{side}-type UNICAST",
+        }
+        owner = "--socket-exists" if rule.user == "any" else f"--uid-owner {rule.user}"
+        words = [
+            f"{own} {rule.address}" if rule.address else "",
+            f"-p {rule.only}" if rule.only else "",
+            routes[rule.route],
+            "" if rule.user is None else f"-m owner {owner}",
+        ]
+        return list(filter(None, words))
+
     def _words(self, rule: Rule) -> str:
         address, port = ("-d", "--sport") if rule.leaving else ("-s", "--dport")
-        words = [f"-A {self._chain(rule.leaving)[1]}"]
+        words = [f"-A {self._chain(rule.leaving)[1]}", *self._origin(rule)]
         if rule.peer is not None:
             words.append(f"{address} {rule.peer}")
         if rule.port is not None:
@@ -335,6 +392,22 @@ class Iptables(Firewall):
                     if rule.counted_as:
                         counts[rule.counted_as] += int(count)
         return counts
+
+
+def _without_other_protocols(rules: Sequence[Rule]) -> Sequence[Rule]:
+    """Replace a rule for "other" protocols, which iptables can't match, by narrowing the rules for all."""
+    if all(rule.protocol != "other" for rule in rules):
+        return rules
+    narrowed = []
+    for rule in rules:
+        is_for_all = rule.protocol == "tcp" and not (
+            rule.port or rule.peer_port or rule.header_words or rule.is_syn_ack
+        )
+        if is_for_all and rule.action != "accept":
+            narrowed += [rule._replace(only="tcp"), rule._replace(only="udp")]
+        elif rule.protocol != "other":
+            narrowed.append(rule)
+    return narrowed
 
 
 SAMPLE = (Rule("192.0.2.1", 1, 0.5),)

@@ -64,9 +64,21 @@ def held_below(agents: Iterable[int]) -> Held:
             try:
                 held.inodes.update(_inodes_of(pid))
             except PermissionError:
-                users = re.findall(rb"\nUid:(.*)", Path(f"/proc/{pid}/status").read_bytes())[0]
-                held.hiding_users.update(map(int, users.split()))
+                held.hiding_users.update(_users_of(pid))
     return held
+
+
+def users_below(agents: Iterable[int]) -> set[int]:
+    """Return the users of some processes' descendants. A server may change its user by itself."""
+    users = set()
+    for pid in (pid for agent in agents for pid in process_tree.descendants(agent)):
+        with suppress(OSError):  # it has ended
+            users.update(_users_of(pid))
+    return users
+
+
+def _users_of(pid: int) -> list[int]:
+    return list(map(int, re.findall(rb"\nUid:(.*)", Path(f"/proc/{pid}/status").read_bytes())[0].split()))
 
 
 def _inodes_of(pid: int) -> Iterable[int]:

@@ -64,6 +64,11 @@ class Account:
         """Whether the server runs as a different user than the agent, and can't read its private files."""
         return self._ids is not None and not self._mapped
 
+    @property
+    def user(self) -> int:
+        """The ID by which the host knows the user."""
+        return self._ids[0] if self._ids is not None and not self._mapped else os.geteuid()
+
     def may_enter(self, folder: Path) -> bool:
         """Return whether the user can pass through a folder that the agent can."""
         if not self.is_another_user:

@@ -40,7 +40,7 @@ from .account import Account
 from .backtrace import allow_core_dumps, forbid_core_dumps
 from .container import Container, Created
 from .events import variables
-from .listening import is_listening
+from .listening import listeners_at, may_be_ours
 from .output import for_terminal
 from .prepared import PreparedFolder
 from .sandbox import in_sandbox
@@ -52,6 +52,8 @@ PORT_POLL_SECONDS = 0.02
 """Seconds between looks at the port of a starting server."""
 FORWARDED_POLL_SECONDS = 2.0
 """Seconds between attempts to connect to a port on which nothing is seen to listen."""
+STRANGER_LOOKS = 25
+"""So often in a row a listener must be another program's. A server that forks may be missed once."""
 
 RUNNING_SECONDS = 0.1
 """A server without a port is up once it has run for this long: a wrong command line fails sooner."""
@@ -129,7 +131,7 @@ class Launcher:
             return
         if config["port"] and self._port_is_open():
             # Clients would write to an unrelated, real database.
-            self._fail(f"another program already listens on {config['address']}:{config['port']}")
+            self._fail_for_stranger()
         self._probes.bind((config["host"], config["ports"][1]))
         self._loop.selector.register(self._probes, selectors.EVENT_READ, self._probed)
         if config["has_finished"]:  # a job is run once
@@ -296,16 +298,27 @@ class Launcher:
                     return found[0].strip()[:MAX_VERSION_CHARACTERS]
         return ""
 
-    def _await_port(self, last_attempt: float) -> None:
-        is_open = is_listening(self._config["address"], self._config["port"])
+    def _await_port(self, last_attempt: float, strangers: int = 0) -> None:
+        """Wait until the server itself listens. Another program may take its port while it starts."""
+        listeners = self._listeners()
+        is_open = bool(listeners) and may_be_ours(listeners)
         # Only a connection shows a port that the firewall forwards, as to a container that the server starts.
-        if not is_open and time.monotonic() > last_attempt + FORWARDED_POLL_SECONDS:
-            is_open = self._port_is_open()
+        if not listeners and time.monotonic() > last_attempt + FORWARDED_POLL_SECONDS:
+            is_open = self._port_is_open() and not self._listeners()
             last_attempt = time.monotonic()
         if is_open:
             self._up()
+        elif strangers >= STRANGER_LOOKS:
+            self._fail_for_stranger()
         else:
-            self._loop.after(PORT_POLL_SECONDS, partial(self._await_port, last_attempt))
+            strangers = strangers + 1 if listeners else 0
+            self._loop.after(PORT_POLL_SECONDS, partial(self._await_port, last_attempt, strangers))
+
+    def _listeners(self) -> set[int]:
+        return listeners_at(self._config["address"], self._config["port"])
+
+    def _fail_for_stranger(self) -> NoReturn:
+        self._fail(f"another program already listens on {self._config['address']}:{self._config['port']}")
 
     def _await_health(self, started: float) -> None:
         """Schedule the container's next health check, with Docker's timing, until one passes.
@@ -396,6 +409,8 @@ class Launcher:
         elif code == 0 and self._config["may_finish"]:
             self._pipe.write({"ended": code})
             self._up()  # and this process stays, to answer probes
+        elif code > 0 and self._config["port"] and not self._is_up and not may_be_ours(self._listeners()):
+            self._fail_for_stranger()
         else:
             self._exit(code)
 

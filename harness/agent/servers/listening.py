@@ -6,6 +6,7 @@ the kernel is asked: through netlink, or else through `/proc/net/tcp` and `/proc
 
 from __future__ import annotations
 
+import os
 import socket
 import struct
 from contextlib import suppress
@@ -13,12 +14,14 @@ from ipaddress import IPv4Address, IPv6Address, ip_address
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..network.sockets import address_in_table
+from .. import process_tree
+from ..network.sockets import address_in_table, held_below
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
 TABLES = {socket.AF_INET: "tcp", socket.AF_INET6: "tcp6"}
+CLIENTS_OF_DAEMONS = (b"docker", b"podman", b"nerdctl", b"ctr\n", b"systemd-run", b"lxc", b"incus")
 TCP_LISTEN = 10
 """The kernel's number for the state LISTEN."""
 
@@ -60,15 +63,33 @@ def listeners_on(port: int) -> list[Listener]:
     return [listener for listener in found if listener.port == port]
 
 
-def is_listening(host: str, port: int) -> bool:
-    """Return whether a socket listens on a port of one of this machine's IPv4 addresses, or of all."""
+def listeners_at(host: str, port: int) -> set[int]:
+    """Return the inodes of the sockets that listen on a port at one of this machine's IPv4 addresses."""
     # An IPv6 socket on ::ffff:10.0.0.1 counts as one on 10.0.0.1.
-    addresses = (one.address for one in listeners_on(port) if one.takes_ipv4)
-    listening = {getattr(address, "ipv4_mapped", None) or address for address in addresses}
-    if not listening or any(address.is_unspecified for address in listening):
-        return bool(listening)
-    with suppress(OSError):
-        return any(ip_address(found[4][0]) in listening for found in socket.getaddrinfo(host, port))
+    listening = {
+        one.inode: getattr(one.address, "ipv4_mapped", None) or one.address
+        for one in listeners_on(port)
+        if one.takes_ipv4
+    }
+    wanted = set()
+    if not all(address.is_unspecified for address in listening.values()):
+        with suppress(OSError):
+            wanted = {ip_address(found[4][0]) for found in socket.getaddrinfo(host, port)}
+    return {inode for inode, address in listening.items() if address.is_unspecified or address in wanted}
+
+
+def may_be_ours(inodes: set[int]) -> bool:
+    """Return whether some sockets may all belong to the programs that this process has started.
+
+    That can't be ruled out if one of them hides its sockets, or has a daemon run the server in a container.
+    """
+    held = held_below([os.getpid()])
+    if inodes <= held.inodes or held.hiding_users:
+        return True
+    for pid in process_tree.descendants(os.getpid()):
+        with suppress(OSError):
+            if Path(f"/proc/{pid}/comm").read_bytes().startswith(CLIENTS_OF_DAEMONS):
+                return True
     return False
 
 

@@ -56,6 +56,12 @@ def no_response(step: str, seconds: float) -> HostFailure:
     return HostFailure(step, f"no response for {seconds:.0f} s", advice, passing=True)
 
 
+def in_use(run: str) -> HostFailure:
+    """Return the failure for a host that another run has claimed."""
+    advice = "Try again when it has ended, or use other hosts."
+    return HostFailure("claim", f"the run {run} has its servers there", advice, passing=True)
+
+
 def unknown_key(name: str, fingerprint: str, command: str) -> HostFailure:
     """Return the failure for a host whose key is not in known_hosts."""
     why = f"{name} is not in known_hosts; its key is {fingerprint}"

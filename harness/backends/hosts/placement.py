@@ -4,6 +4,9 @@
 (`logins.py`, `remote.py`). The agents reserve ports and report them, so that each node can be told the
 addresses of all. Nodes and clients then communicate over the hosts' own network.
 
+A program that chooses its own ports needs its hosts for itself, so such a run first claims them
+(`agent/claims.py`). It waits a while for one that another run has, and is then refused.
+
 Each second the controller renews a lease with every agent. The answer shows that the host is alive, and has
 a reading of its clock, by which the times of its notes are converted. A host that stays silent is lost.
 
@@ -19,23 +22,30 @@ hosts.
 from __future__ import annotations
 
 import base64
+import math
+import os
 import secrets
 import socket
 import time
 import zlib
+from collections import defaultdict
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.external import OWN_SOCKETS
 
 from ...agent.archive import modules_in
+from ...agent.claims import identity
 from ...agent.load import Load
 from ...agent.network.aliases import aliases_among
 from ...agent.time_limits import LEASES_TO_DEPLOY, stretched
+from ...support.slow_steps import slow_step
 from ..events import Aborted, HostClock, HostLost
 from ..parts import Placement
 from .clocks import Answer, read_answer, whole_run
-from .failures import no_response, refuse
+from .failures import in_use, no_response, refuse
 from .logins import Logins
 from .packages import refuse_lacking
 from .remote import Host, HostIdentities, Remote
@@ -43,6 +53,7 @@ from .remote import Host, HostIdentities, Remote
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
+    from ...agent.network.ports import Service
     from ...plugins.registry import Shipment
     from .supplier import Supplier
 
@@ -51,6 +62,8 @@ STEP_SECONDS = 30.0
 
 A step takes about a second, or twenty if all hosts are one busy machine.
 """
+CLAIM_SECONDS = 0.5
+"""The pause between two attempts to claim a host."""
 CLOSE_SECONDS = 15.0
 """The timeout for hosts to send the next piece of their nodes' files, or to clean up."""
 RENEW = SECOND
@@ -94,7 +107,7 @@ class Hosts(Placement):
         """By node, the ports that its agent has reserved: for clients, and for peers."""
         self._all_addresses: dict[str, list[str]] = {}
         """All addresses of each host, by its main one."""
-        self._services: dict[str, list[tuple[str, int]]] = {}
+        self._services: dict[str, list[Service]] = {}
         """The ports of other services on each remote host, by its main address."""
         self._agent_processes: dict[str, tuple[str, int]] = {}
         """By host, the ID of its machine and the process ID of its agent."""
@@ -107,6 +120,10 @@ class Hosts(Placement):
         self._lease_began: dict[str, int] = {}
         """By host, when its agent last said that it had renewed its lease."""
         self._renewed_at = 0
+        self._holders: dict[str, str] = {}
+        """By host, the answer to our latest claim: the other run that has the host, or ""."""
+        self._unguarded: dict[str, list[tuple[float, float]]] = defaultdict(list)
+        """By host, from when to when some rules that keep strangers out were missing, in seconds."""
         self._last_chunk_at = 0
         self._last_stall: _Stall | None = None
         self._on_measured: Callable[[str, Load, int], None] = lambda _host, _load, _waited: None
@@ -161,12 +178,38 @@ class Hosts(Placement):
             self._upload_supplies(self._supplier, self._logins)
         if self._logins.failures:
             raise refuse(self._logins.failures)
+        if OWN_SOCKETS in cluster.needs or any(node.is_server for node in cluster.records.values()):
+            self._claim_hosts()
         for node, launch in cluster.launches.items():
             client, peer = self._ports[node]
             # A server has a port of its own for clients, and needs the second one for probes.
             self.addresses[node] = (self.address(self.homes[node]), launch.get("port", client), peer)
         aliases = aliases_among(self._all_addresses)
         return {"addresses": self.addresses, "aliases": aliases, "services": self._services}
+
+    def _claim_hosts(self) -> None:
+        """Claim each remote machine. All runs do that in the same order, so one of two gets them all."""
+        machines = {
+            machine: name
+            for name, (machine, _) in self._agent_processes.items()
+            if self._hosts[name].is_remote
+        }
+        deadline = self.cluster.clock() + stretched(self._patience) * SECOND
+        for _, host in sorted(machines.items()):
+            if holder := self._claim(host):
+                with slow_step(f"waiting for the run {holder}, which uses {host}"):
+                    while holder := self._claim(host):
+                        if self.cluster.clock() > deadline:
+                            raise refuse({host: in_use(holder)})
+                        self.cluster.turn(CLAIM_SECONDS)
+
+    def _claim(self, host: str) -> str:
+        self.check(is_starting=True)
+        self.agents[host].write({"claim": self._run})
+        while host not in self._holders:
+            self.cluster.turn(0.1)
+            self.check(is_starting=True)
+        return self._holders.pop(host)
 
     def _upload_supplies(self, supplier: Supplier, logins: Logins) -> None:
         """Upload the files and packages that servers need, unless a host has failed.
@@ -198,7 +241,10 @@ class Hosts(Placement):
         with socket.socket(type=socket.SOCK_DGRAM) as route, suppress(OSError):
             route.connect((self.address(host), 1))  # sends nothing
             addresses.add(route.getsockname()[0])
-        return {**site, "guests": {"addresses": sorted(addresses), "ssh_client": not self._hosts[host].jump}}
+        guests = {"addresses": sorted(addresses), "ssh_client": not self._hosts[host].jump}
+        # The clients may run on this very host, as another user than the login.
+        is_here = self._agent_processes[host][0].partition("/")[0] == identity(Path("/"))[0].partition("/")[0]
+        return {**site, "guests": {**guests, "users": [os.geteuid()] if is_here else []}}
 
     def knock(self) -> None:
         """Send the run's token to each server, whose host thereby learns our address (`network/door.py`)."""
@@ -220,8 +266,21 @@ class Hosts(Placement):
             self._end_agents()
         finally:
             self.agents.clear()
+            self.remarks = (*filter(None, map(self._remark_on_open_ports, self._hosts)), *self.remarks)
             if self._logins is not None:
                 self._logins.close()
+
+    def _remark_on_open_ports(self, host: str) -> str:
+        seconds = until = 0.0
+        for start, end in sorted(self._unguarded.pop(host, ())):
+            seconds += max(0.0, end - max(start, until))
+            until = max(until, end)
+        if not seconds:
+            return ""
+        return (
+            f"Something on {host} removed the firewall rules that keep strangers out, and splitbrain put "
+            f"them back. The server's ports were open for at most {math.ceil(10 * seconds) / 10:.1f} s."
+        )
 
     def _end_agents(self) -> None:
         """Tell the agents to end, and collect the nodes' files for as long as chunks keep arriving."""
@@ -291,7 +350,7 @@ class Hosts(Placement):
             if self._hosts[name].is_remote:
                 pipe.write({"measure": {"sent": self.cluster.clock()}})
 
-    def _handle_message(self, host: str, message: dict[str, Any]) -> None:
+    def _handle_message(self, host: str, message: dict[str, Any]) -> None:  # noqa: C901  a case for each message
         (kind, fields), *_ = message.items()
         match kind:
             case "host":
@@ -302,6 +361,11 @@ class Hosts(Placement):
                 self._pass_on_services(host, fields["services"])
             case "reserved":
                 self._ports.update(fields)
+            case "claimed":
+                self._holders[host] = fields
+            case "unguarded":
+                now = self.cluster.clock() / SECOND
+                self._unguarded[host].append((now - fields, now))
             case "deploying":
                 self._deploying.add(host)
             case "deployed":
@@ -320,7 +384,7 @@ class Hosts(Placement):
             case _:
                 self.cluster.heard(host, message)
 
-    def _pass_on_services(self, host: str, services: list[tuple[str, int]]) -> None:
+    def _pass_on_services(self, host: str, services: list[Service]) -> None:
         self._services[self.address(host)] = services
         for pipe in self.agents.values():
             pipe.write({"services": self._services})

@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import IO, TYPE_CHECKING
 
+from ...agent.claims import Claim
 from ..hosts.placement import Hosts
 from ..hosts.remote import Host
 from ..hosts.transport import CommandTransport, Ends
@@ -77,13 +78,26 @@ class Namespaces(Hosts):
             self._network.close()
 
 
-def on_loopback(nodes: Sequence[str]) -> Hosts:
-    """Give each node a loopback address of a random network, for nodes that all want the same port."""
-    network = f"127.{1 + secrets.randbelow(254)}.{secrets.randbelow(256)}"
-    folder = f"/var/tmp/splitbrain-{os.getuid()}"  # noqa: S108  the agent checks its owner
-    hosts = [
-        # A folder each, or they would be taken for one host with several names.
-        Host(name, CommandTransport(), f"{network}.{number}", folder=f"{folder}-{number}")
-        for number, name in enumerate(nodes, start=1)
-    ]
-    return Hosts(nodes, hosts, f"loopback-{secrets.token_hex(6)}")
+class Loopback(Hosts):
+    """A loopback address for each node, for nodes that all want the same port. No other run has them."""
+
+    def __init__(self, nodes: Sequence[str]) -> None:
+        run = f"loopback-{secrets.token_hex(6)}"
+        while True:
+            network = f"127.{1 + secrets.randbelow(254)}.{secrets.randbelow(256)}"
+            self._addresses = Claim(network)
+            if not self._addresses.take(run):
+                break
+        folder = f"/var/tmp/splitbrain-{os.getuid()}"  # noqa: S108  the agent checks its owner
+        hosts = [
+            # A folder each, or they would be taken for one host with several names.
+            Host(name, CommandTransport(), f"{network}.{number}", folder=f"{folder}-{number}")
+            for number, name in enumerate(nodes, start=1)
+        ]
+        super().__init__(nodes, hosts, run)
+
+    def close(self) -> None:
+        try:
+            super().close()
+        finally:
+            self._addresses.release()

@@ -14,13 +14,16 @@ import pytest
 from splitbrain.agent.network import bystanders, ports
 from splitbrain.agent.network.link_policy import LinkPolicy
 from splitbrain.agent.network.sockets import Held, Socket
-from splitbrain.backends.base import SetLinks
+from splitbrain.backends.base import Kill, SetLinks
 from splitbrain.backends.hosts.inventory import NamedHost
+from splitbrain.errors import HostsAwayError
 from splitbrain.runner.deployment import cluster_for
 from splitbrain.runner.prepare import RunOptions, prepare
 from tests.backends.hosts.conftest import Deployed, servers_in
 from tests.backends.hosts.machines import EquippedMachines
 
+NOBODY = 65534
+VRRP = 112
 SERVER = """
 import select, socket, sys
 listeners = [socket.create_server(("", int(port))) for port in sys.argv[1:]]
@@ -220,7 +223,7 @@ def ports_after_a_look(monkeypatch, held, *sockets):
     listening = [Socket("tcp", ip_address(0), port, "", 0, port, user) for port, user in sockets]
     monkeypatch.setattr(ports, "all_sockets", lambda: listening)
     monkeypatch.setattr(ports, "held_below", lambda _: held)
-    seen = ports.Ports([1], declared=[7001], before=[("tcp", 22)])
+    seen = ports.Ports([1], declared=[7001], before=[("tcp", 22, "")])
     seen.look()
     return [sorted(port for _, port in each) for each in (seen.ours, seen.others)]
 
@@ -237,11 +240,103 @@ def test_a_service_that_a_node_uses_is_cut_unless_another_program_uses_it_too(mo
     monkeypatch.setattr(bystanders, "all_sockets", lambda: sockets)
     monkeypatch.setattr(bystanders, "held_below", lambda _: Held({1}, set()))
     monkeypatch.setattr(ports, "all_sockets", list)
-    services = {"10.0.0.2": [("tcp", 2379), ("udp", 53)]}
+    services = {"10.0.0.2": [("tcp", 2379, ""), ("udp", 53, "")]}
     others = bystanders.Bystanders("10.0.0.1", services, {}, ports.Ports([1], [], []))
     others.look()
-    assert {rule.peer_port for rule in others.sparing()} == {53}
+    assert {rule.peer_port for rule in others.sparing() if rule.peer} == {53}
     assert [rule.peer_port for rule in others.requests_to("10.0.0.2")] == [2379]
     sockets.append(sockets[0]._replace(port=40_001, inode=2))
     with pytest.raises(OSError, match="both use port 2379"):
         others.look()
+
+
+def with_firewall(hosts, firewall):
+    if firewall == "iptables":
+        for name in ("h1", "h2"):
+            hosts.shell(name, "mount --bind /bin/false /usr/sbin/nft")
+
+
+def connects(hosts, source, address, port, user=0):
+    call = f"import socket; socket.create_connection(({address!r}, {port}), 0.5)"
+    with hosts.network.inside(source):
+        return not subprocess.call(["/usr/bin/python3", "-Sc", call], user=user, stderr=subprocess.DEVNULL)
+
+
+def ip(hosts, host, *commands):
+    with hosts.network.inside(host):
+        for command in commands:
+            subprocess.run(["ip", *command.split()], check=True)
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+@pytest.mark.parametrize("firewall", ["nft", "iptables"])
+def test_rules_go_by_address_protocol_and_owner(hosts, tmp_path, wait_until, require, firewall):
+    require(firewall)
+    h1, h2, h3 = (hosts.network.addresses[name] for name in ("h1", "h2", "h3"))
+    second, behind = f"{h1.rpartition('.')[0]}.77", "192.0.2.9"
+    ip(hosts, "h1", f"address add {second}/32 dev eth0", f"route add {behind} via {h3}")
+    ip(hosts, "h2", f"route add {behind} via {h1}")
+    ip(hosts, "h3", f"address add {behind}/32 dev eth0")
+    with hosts.network.inside("h1"):
+        for setting in ("ip_forward=1", "conf.all.send_redirects=0", "conf.eth0.send_redirects=0"):
+            name, value = setting.split("=")
+            Path("/proc/sys/net/ipv4", *name.split(".")).write_text(value)
+    with_firewall(hosts, firewall)
+    hosts.serve("h1", [sys.executable, "-c", SERVER.replace('""', repr(second)), "7001"])
+    hosts.serve("h3", [sys.executable, "-c", SERVER, "7001"])
+    wait_until(lambda: connects(hosts, "h2", second, 7001) and connects(hosts, "h2", behind, 7001))
+    own_address = f"__import__('os').popen('ip route get {h3}').read().split('src ')[1].split()[0]"
+    server = SERVER.replace('""', own_address)
+    with idle_servers(hosts, tmp_path, server=server) as (cluster, _):
+
+        def now(*way):
+            cluster.turn(0.1)
+            return connects(hosts, *way)
+
+        wait_until(lambda: not now("h2", h1, 7002, NOBODY))
+        assert [now("h3", address, 7001) for address in (h1, second)] == [False, True]
+        for source in ("h1", "h2"):
+            assert [now(source, h1, 7001, user) for user in (0, NOBODY)] == [True, False]
+            assert now(source, second, 7001, NOBODY)
+        cut(cluster)
+        assert [now("h2", address, 7001) for address in (h1, second, behind)] == [False, True, True]
+        with hosts.network.inside("h1"), socket.socket(type=socket.SOCK_RAW, proto=VRRP) as backup:
+            with hosts.network.inside("h2"), socket.socket(type=socket.SOCK_RAW, proto=VRRP) as master:
+                master.sendto(b"advertisement", (h1, 0))
+            backup.settimeout(2)
+            assert backup.recvfrom(99)[1][0] == h2
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+@pytest.mark.parametrize("firewall", ["nft", "iptables"])
+def test_removed_rules_are_put_back_and_the_run_says_so(hosts, tmp_path, wait_until, require, firewall):
+    require(firewall)
+    with_firewall(hosts, firewall)
+    with idle_servers(hosts, tmp_path) as (cluster, now):
+        with hosts.network.inside("h1"):
+            subprocess.run(["nft", "flush", "ruleset"], check=True)
+        wait_until(lambda: not now("h3", 7001))
+        assert now("h2", 7001)
+    (remark,) = (remark for remark in cluster.placement.remarks if "were open for at most" in remark)
+    assert remark.startswith("Something on h1 removed")
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_a_second_run_of_servers_is_refused_with_the_name_of_the_first(hosts, tmp_path):
+    first = tmp_path / "first"
+    first.mkdir()
+    with idle_servers(hosts, first) as (cluster, _):
+        Deployed(cluster).do(Kill("n1"))  # so that its port is free
+        named = (NamedHost("h1", config=str(hosts.config)),)
+        prepared = prepare(RunOptions(f"{first}/idle.py:Idle", faults=(), nodes="1", hosts=named))
+        second = cluster_for(prepared.resolved, prepared.spec, tmp_path / "nodes")
+        second.placement._patience = 8
+        turn = second.turn
+        second.turn = lambda seconds: (cluster.turn(0), turn(seconds))  # the first renews its leases
+        with pytest.raises(HostsAwayError, match=r"h1: claim: the run first-\w+ has its servers there"):
+            second.open()
+    with idle_servers(hosts, tmp_path) as (_, now):
+        assert now("h2", 7001)
