@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import errno
+import signal
 import sys
 from contextlib import contextmanager
-from signal import SIGTERM
 from time import monotonic
 from typing import TYPE_CHECKING, Any, ClassVar
 
@@ -166,13 +166,19 @@ def ignoring_repeated_sigterm(handler: Callable[[int, Any], object]) -> Callable
     """Wrap a signal handler, so that it ignores any SIGTERM that comes within a second of the first.
 
     The program `timeout` signals its command, and then the command's process group, so the signal arrives
-    twice. Treating the second as another interrupt would cut the clean-up and the reports short.
+    twice. Treating the second as another interrupt would cut the clean-up and the reports short. A terminal
+    closes only once, so any further SIGHUP is ignored too.
     """
     deaf_until = 0.0
+    has_hung_up = False
 
     def handle(number: int, frame: Any) -> None:
-        nonlocal deaf_until
-        if number == SIGTERM:
+        nonlocal deaf_until, has_hung_up
+        if number == getattr(signal, "SIGHUP", None):
+            if has_hung_up:
+                return
+            has_hung_up = True
+        if number == signal.SIGTERM:
             if monotonic() < deaf_until:
                 return
             deaf_until = monotonic() + 1

@@ -64,7 +64,7 @@ class Placement(ABC):
 
     @abstractmethod
     def check(self, *, is_starting: bool) -> None:
-        """Check the agents. Raises HarnessError if the cluster is gone."""
+        """Check the agents. The loss of one raises an error while they start, and is an event later."""
 
     @abstractmethod
     def close(self) -> None:

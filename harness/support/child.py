@@ -53,6 +53,7 @@ class Child(Generic[Result]):
         self.store = store
         self._limit = seconds + GRACE_SECONDS
         self._deadline = monotonic() + self._limit
+        self._kill_at = math.inf
         self._answer = tempfile.TemporaryFile()  # noqa: SIM115  `stop` closes it
         self._log = tempfile.TemporaryFile()  # noqa: SIM115  as above
         self._outcome: Result | CommandError | None = None
@@ -78,6 +79,8 @@ class Child(Generic[Result]):
     def poll(self) -> Result | CommandError | None:
         """Return the outcome, or None while the process is running and within its time."""
         is_running = self._process.poll() is None
+        if is_running and monotonic() >= self._kill_at:
+            return self.stop()
         return None if is_running and monotonic() < self._deadline else self.wait()
 
     def wait(self) -> Result | CommandError:
@@ -95,13 +98,16 @@ class Child(Generic[Result]):
         return outcome
 
     def interrupt(self) -> None:
-        """Ask the child to end its faults and tear its cluster down."""
+        """Ask the child to end its faults and tear its cluster down. From then on it has little time."""
         self._process.terminate()  # SIGINT is ignored if a shell started us in the background
+        if self._process.poll() is None:
+            os.kill(self._process.pid, signal.SIGCONT)  # a stopped process would not hear
+        self._kill_at = min(self._kill_at, monotonic() + SHUTDOWN_SECONDS)
 
     def stop(self) -> Result | CommandError:
         """Wait for an interrupted child, or kill it, and return its outcome."""
         try:
-            self._process.wait(SHUTDOWN_SECONDS)
+            self._process.wait(max(0.0, min(SHUTDOWN_SECONDS, self._kill_at - monotonic())))
         except subprocess.TimeoutExpired:
             os.killpg(self._process.pid, signal.SIGKILL)
             self._process.wait()

@@ -14,7 +14,9 @@ from __future__ import annotations
 
 import codecs
 import contextlib
+import errno
 import io
+import os
 import re
 import sys
 from typing import TYPE_CHECKING, Any, TextIO
@@ -46,10 +48,15 @@ def plain(text: str, *, colours: bool = False) -> str:
 
 
 class PlainStream:
-    """A text stream that writes through `plain`, and is otherwise the stream that it wraps."""
+    """A text stream that writes through `plain`, and is otherwise the stream that it wraps.
 
-    def __init__(self, stream: TextIO) -> None:
+    If its terminal has closed, what is written is dropped. If it `is_dispensable`, as progress is, that holds
+    for any error, such as a closed pipe. Neither may end a run, or change its exit code.
+    """
+
+    def __init__(self, stream: TextIO, *, is_dispensable: bool = False) -> None:
         self.stream = stream
+        self._is_dispensable = is_dispensable
         self._tail = ""
         if not isinstance(stream, io.TextIOWrapper):
             return
@@ -63,10 +70,28 @@ class PlainStream:
         """Write a text; a command that is spread over several writes is escaped too."""
         whole = self._tail + text
         escaped = plain(whole, colours="\x1b" in whole and self.stream.isatty())
-        self.stream.write(escaped[len(self._tail) :])
+        self.write_unfiltered(escaped[len(self._tail) :])
         unfinished = _UNFINISHED.search(escaped[escaped.rfind("\n") + 1 :][-12:])
         self._tail = unfinished[0] if unfinished else ""
         return len(text)
+
+    def write_unfiltered(self, text: str) -> None:
+        try:
+            self.stream.write(text)
+        except OSError as error:
+            self._drop_output(error)
+
+    def flush(self) -> None:
+        try:
+            self.stream.flush()
+        except OSError as error:
+            self._drop_output(error)
+
+    def _drop_output(self, error: OSError) -> None:
+        if not self._is_dispensable and error.errno != errno.EIO:
+            raise error
+        with open(os.devnull, "wb") as nowhere:  # noqa: PTH123  pathlib is slow to import
+            os.dup2(nowhere.fileno(), self.stream.fileno())
 
     def writelines(self, lines: Iterable[str]) -> None:
         for line in lines:
@@ -81,7 +106,7 @@ def filter_output() -> None:
     for name in ("stdout", "stderr"):
         stream = getattr(sys, name)
         if stream is not None and not isinstance(stream, PlainStream):
-            setattr(sys, name, PlainStream(stream))
+            setattr(sys, name, PlainStream(stream, is_dispensable=name == "stderr"))
 
 
 @contextlib.contextmanager
@@ -107,6 +132,5 @@ def write_commands(stream: TextIO, commands: str) -> None:
 
 
 def _write_unfiltered(stream: TextIO, text: str) -> None:
-    real = stream.stream if isinstance(stream, PlainStream) else stream
-    real.write(text)
-    real.flush()
+    (stream.write_unfiltered if isinstance(stream, PlainStream) else stream.write)(text)
+    stream.flush()

@@ -15,10 +15,9 @@ from pathlib import Path
 import pytest
 
 from splitbrain.backends.base import Kill, Pause, Restart
-from splitbrain.backends.events import NodeUp
+from splitbrain.backends.events import Aborted, NodeUp
 from splitbrain.backends.local.placement import Local
 from splitbrain.backends.process_cluster import ProcessCluster, stepped
-from splitbrain.errors import HarnessError
 from splitbrain.plugins.registry import Shipment
 from splitbrain.systems.contract import Member
 
@@ -139,8 +138,9 @@ def test_nothing_is_left_after_the_supervisor_was_killed_while_a_node_was_stoppe
     harness.do(Pause("n2"))
     harness.cluster.placement.supervisor.kill()
     wait_until_gone(pids, ports)
-    with pytest.raises(HarnessError, match="stops the nodes on this machine ended"):
-        harness.cluster.poll(harness.cluster.now() + 10**10)
+    (event,) = harness.cluster.poll(harness.cluster.now() + 10**10)
+    assert isinstance(event, Aborted)
+    assert "stops the nodes on this machine ended" in event.why
     harness.cluster.close()
     assert not harness.cluster.placement.archive.exists()
 
