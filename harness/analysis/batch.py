@@ -116,10 +116,12 @@ def check_batch(
     watch: Watch | None = None,
     waiting: Callable[[int], None] | None = None,
     certificates: bool = True,
+    jobs: int | None = None,
 ) -> Iterator[Verdict | None]:
     """Yield the verdict on each path in order, or None for a file of a folder that is not a history.
 
-    `waiting` is called with the number of verdicts so far whenever none has come for some seconds.
+    `waiting` is called with the number of verdicts so far whenever none has come for some seconds. At most
+    `jobs` files are checked at a time.
     """
     job = _Checks(batch, options, watch, certificates)
     paths = batch.paths
@@ -133,9 +135,10 @@ def check_batch(
         yield checked
     if done == len(paths):
         return
-    from ..support.workers import Pool, cores
+    from ..support.resources import workers
+    from ..support.workers import Pool
 
-    count = min(cores(), len(paths) - done)
+    count = min(workers(jobs), len(paths) - done)
     if count < 2 or not hasattr(os, "fork"):
         yield from map(job.check, range(done, len(paths)))
         return

@@ -71,12 +71,12 @@ def space_of(test: Test) -> RealSpace:
 class Searches:
     """Makes a campaign's real runs on one machine, and keeps each test's search between batches of runs.
 
-    As many clusters run at once as the machine's load allows, unless `is_serial` or the test limits that.
+    As many clusters run at once as the machine's load allows, unless `most` or the test limits that.
     With `may_fork`, the runs of a search are forks of this process.
     """
 
-    def __init__(self, *, is_serial: bool = False, may_fork: bool = False) -> None:
-        self._is_serial = is_serial
+    def __init__(self, *, most: int | None = None, may_fork: bool = False) -> None:
+        self._most = most
         self._may_fork = may_fork
         self._searches: dict[int, RealSearch] = {}
 
@@ -87,10 +87,10 @@ class Searches:
         place = piece.number % len(runs.tests)
         seed = runs.seed_of(piece.number)
         test = runs.tests[place]
-        jobs = test.jobs if test.is_searched and not self._is_serial else 1
         budget = Budget(
             piece.seconds,
-            jobs=jobs,
+            jobs=test.jobs if test.is_searched else 1,
+            most=self._most,
             overtime=min(DEFAULT_OVERTIME, max(0.0, piece.last_start - piece.seconds)),
             cases=piece.cases,
             cuts_off=False,

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 from functools import cached_property
+from math import inf
+from time import monotonic
 from typing import TYPE_CHECKING
 
 from ..support.workers import Pool
@@ -15,6 +17,13 @@ if TYPE_CHECKING:
     from .real import Report, Searches, Slice
     from .runs import Runs
 
+LATE_SECONDS = 30.0
+"""For so long after a campaign's end, a worker that gives no result is waited for."""
+
+
+class _TooLateError(Exception):
+    """A worker has not ended its run in time for the campaign's end."""
+
 
 class ThisMachine:
     """Executes runs locally, and stops those in progress when it is closed."""
@@ -25,6 +34,8 @@ class ThisMachine:
         self._runs = runs
         self.cores = cores
         self._searches = searches
+        self.deadline = inf
+        """The monotonic time at which the campaign ends."""
         self._open = contextlib.ExitStack()
 
     def close(self) -> None:
@@ -33,8 +44,13 @@ class ThisMachine:
 
     def simulated(self, numbers: Iterable[int]) -> Iterator[RunResult]:
         """Yield simulated runs as they end."""
-        for _, run in self._pool.results(numbers):
-            yield run
+        with contextlib.suppress(_TooLateError):
+            for _, run in self._pool.results(numbers, self._give_up_if_late):
+                yield run
+
+    def _give_up_if_late(self) -> None:
+        if monotonic() > self.deadline + LATE_SECONDS:
+            raise _TooLateError
 
     def real(self, slices: Iterable[Slice], report: Report) -> Iterator[Slice]:
         """Run batches of real runs in turn, and yield each batch once all its runs have been reported."""

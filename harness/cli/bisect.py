@@ -29,7 +29,7 @@ from ..store.directory import RunDirectory, is_run
 from ..store.findings.fingerprint import fingerprint
 from ..store.findings.lookup import look_up
 from ..support.outputs import REPLAY_FILE, refuse_foreign
-from .options import PATH, build_option, console, emit, json_option, store_option, time_option
+from .options import PATH, build_option, console, emit, jobs_option, json_option, store_option, time_option
 from .run_flags import install_option
 
 if TYPE_CHECKING:
@@ -60,6 +60,7 @@ if TYPE_CHECKING:
         "REPLAY doesn't."
     ),
 )
+@jobs_option
 @install_option
 @store_option
 @json_option
@@ -104,7 +105,9 @@ def _in_simulation(
     ):
         revision_runs = RevisionRuns(tree, moved)
         suspects = _suspects(tree.top, options)
-        answer = Bisection(revision_runs, suspects, wanted, seconds, interrupted, shown.revisions).find()
+        answer = Bisection(
+            revision_runs, suspects, wanted, seconds, interrupted, shown.revisions, options["jobs"]
+        ).find()
         if answer.commit is not None and answer.replay is not None:
             name = f"{path.stem}-{answer.commit[:12]}.json"
             path = options["output"] or (path / name if path.is_dir() else path.with_name(name))

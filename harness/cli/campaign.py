@@ -20,7 +20,7 @@ from ..commands.which_code import say_if_no_revision
 from ..errors import VALID, UndecidedError, UsageError, is_disk_refusal
 from ..plugins import registry
 from ..report.campaign import CampaignLine, render_campaign, render_dry_run
-from ..support.workers import cores
+from ..support.resources import workers
 from .options import (
     BUDGET,
     FILE,
@@ -141,8 +141,8 @@ def campaign(
 
         schedule = conduct(
             opened,
-            jobs=jobs or cores(),
-            searches=Searches(is_serial=jobs == 1, may_fork=True),
+            jobs=workers(jobs),
+            searches=Searches(most=jobs, may_fork=True),
             totals=totals,
             cluster=cluster,
             progress=progress,

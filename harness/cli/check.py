@@ -19,7 +19,7 @@ from ..report.output_files import Files, with_context, write_files, write_junit
 from ..verdict import Verdict, failed
 from .check_options import check_options, file_options
 from .help import OptionsByTopic
-from .options import FILE, PATH, console, emit, is_verbose, verbose_option
+from .options import FILE, PATH, console, emit, is_verbose, jobs_option, verbose_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -62,6 +62,7 @@ MAX_FILES_WITH_PROGRESS = 50
     is_flag=True,
     help="Check a file while it is being written, until a violation or an interrupt.",
 )
+@jobs_option
 @verbose_option
 @click.option("--json", "json_output", is_flag=True, help="Print one line of JSON for each file.")
 def check(
@@ -75,6 +76,7 @@ def check(
     witness: Path | None,
     dot: Path | None,
     junit: Path | None,
+    jobs: int | None,
     json_output: bool,
     **options: Any,
 ) -> int:
@@ -113,7 +115,7 @@ def check(
     if together and len(batch.paths) > 1:
         return _answer_together(batch, asked, written, show)
     if len(batch.paths) > 1:
-        return _answer_many(batch, asked, written, json_output=json_output)
+        return _answer_many(batch, asked, written, jobs, json_output=json_output)
     return answer(batch.paths[0], asked, written, show, json_output=json_output)
 
 
@@ -182,7 +184,9 @@ def _answer_together(
     return verdict.exit_code
 
 
-def _answer_many(batch: Batch, asked: CheckOptions, written: Files, *, json_output: bool) -> int:
+def _answer_many(
+    batch: Batch, asked: CheckOptions, written: Files, jobs: int | None, *, json_output: bool
+) -> int:
     """Print a line for each file and a total; return the exit code of the worst verdict."""
     from ..analysis.batch import check_batch
     from ..analysis.several_files import OneRun
@@ -194,7 +198,7 @@ def _answer_many(batch: Batch, asked: CheckOptions, written: Files, *, json_outp
     written.refuse_mistakes(batch.paths)
     summary = Summary()
     watch = telling if len(batch.paths) <= MAX_FILES_WITH_PROGRESS else None
-    verdicts = check_batch(batch, asked, watch=watch, waiting=waiting, certificates=False)
+    verdicts = check_batch(batch, asked, watch=watch, waiting=waiting, certificates=False, jobs=jobs)
     one_run = OneRun(batch, asked)
     for path, alone in zip(batch.paths, verdicts, strict=True):
         if alone is None:

@@ -35,7 +35,7 @@ from ..simulation.stored_run import keep_case
 from ..store.findings.configuration import configuration_of
 from ..store.recognise import REPLAY
 from ..store.run_journals import RunResult, record_runs
-from ..support.workers import cores
+from ..support.resources import workers
 from ..sweep.results import SweepVerdict
 from ..verdict import Cause
 from .console import Console
@@ -128,7 +128,7 @@ def _random_seeds(limits: Limits, options: ExploreOptions, store: Path, console:
             seeds=options.seeds,
             seconds=seconds,
             overtime=overtime,
-            jobs=options.jobs or cores(),
+            jobs=workers(options.jobs),
             keep_going=options.keep_going,
             is_known=task.marks.is_known,
             check_determinism=repeats,
@@ -204,7 +204,7 @@ def _every_crash(limits: Limits, options: ExploreOptions, store: Path, console: 
 
         search = crash_everywhere(
             case,
-            jobs=options.jobs or cores(),
+            jobs=workers(options.jobs),
             seconds=options.seconds,
             stop_at_first=not options.keep_going,
             progress=progress,

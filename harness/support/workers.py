@@ -1,8 +1,11 @@
-"""The worker pool: one process for each core, with results streamed as they finish.
+"""The worker pool, whose results are streamed as they finish. `resources.workers` gives its size.
 
 A worker takes a batch of tasks at a time and sends each result at once. So the parent always knows which task
 a worker was running when it died, and for how long. By default workers are spawned, so that each has its own
 hash seed and a result depends on its task alone. Workers ignore interrupts, and the parent ends them.
+
+A worker starts only when there is a task for it. One that is killed, as by the kernel for lack of memory, is
+not replaced: the pool goes on with fewer, and tries its task once more.
 """
 
 from __future__ import annotations
@@ -10,8 +13,8 @@ from __future__ import annotations
 import contextlib
 import gc
 import multiprocessing
-import os
 import signal
+import sys
 import traceback
 from collections import deque
 from itertools import islice
@@ -41,6 +44,8 @@ TASK_TIMEOUT_SECONDS = 300.0
 
 WAITING_NOTICE_SECONDS = 5.0
 """Seconds without a result after which the `waiting` callback is called."""
+
+FOR_MEMORY = "probably for lack of memory"
 
 
 class Job(Protocol):
@@ -100,7 +105,7 @@ class Pool:
 
     Args:
         job: what the workers do.
-        jobs: how many there are.
+        jobs: how many there are at most.
         lost: makes the result of a task that failed, from the task and a sentence. A worker that died, or
             whose task does not end, is then replaced. Without it, such a task raises.
         start: "fork" copies this process, so the job need not be pickled and nothing is imported again.
@@ -123,12 +128,18 @@ class Pool:
         self._start = start
         self._handful = handful
         self._longest = longest
+        self._size = jobs
         self._workers: list[_Worker] = []
-        for _ in range(jobs):
-            self._workers.append(self._new_worker())
+        self._tried_again: list[Any] = []
 
-    def _new_worker(self) -> _Worker:
-        return _Worker(self._start, self._job, [worker.pipe for worker in self._workers])
+    def _has_room(self) -> bool:
+        return len(self._workers) < self._size or not all(worker.open for worker in self._workers)
+
+    def _give(self, tasks: list[Any]) -> None:
+        """Give tasks to an idle worker, or else to a new one, or else to the one that has the fewest."""
+        if len(self._workers) < self._size and all(worker.open for worker in self._workers):
+            self._workers.append(_Worker(self._start, self._job, [worker.pipe for worker in self._workers]))
+        min(self._workers, key=lambda worker: len(worker.open)).give(tasks)
 
     def __enter__(self) -> Self:
         return self
@@ -149,9 +160,8 @@ class Pool:
         rest = iter(numbers)
         heard = monotonic()
         while True:
-            for worker in self._workers:
-                if not worker.open:
-                    worker.give(list(islice(rest, self._handful)))
+            while self._has_room() and (handful := list(islice(rest, self._handful))):
+                self._give(handful)
             if not any(worker.open for worker in self._workers):
                 return
             for result in self.collect(1.0):
@@ -163,14 +173,13 @@ class Pool:
 
     def offer(self, task: Any) -> bool:
         """Give one task to an idle worker, and return whether there was one."""
-        idle = next((worker for worker in self._workers if not worker.open), None)
-        if idle is not None:
-            idle.give([task])
-        return idle is not None
+        if has_room := self._has_room():
+            self._give([task])
+        return has_room
 
     def queue(self, task: Any) -> None:
         """Give one task to the worker that has the fewest unfinished tasks."""
-        min(self._workers, key=lambda worker: len(worker.open)).give([task])
+        self._give([task])
 
     def collect(self, timeout: float | None) -> Iterator[tuple[Any, Any]]:
         """Yield (task, result) from each worker that has one, after waiting for the first.
@@ -182,36 +191,41 @@ class Pool:
         ready = connection.wait(list(busy), timeout) if busy else []
         for pipe, worker in busy.items():
             if pipe in ready:
-                yield self._take(worker)
+                yield from self._take(worker)
             elif self._longest is not None and monotonic() - worker.since > self._longest:
                 yield self._replace(worker, worker.late(self._longest))
 
-    def _take(self, worker: _Worker) -> tuple[int, Any]:
+    def _take(self, worker: _Worker) -> list[tuple[int, Any]]:
+        """Return the next result of a worker, or nothing if it was killed and its task is tried again."""
         number = worker.open[0]
         try:
-            return worker.take()
+            return [worker.take()]
         except WorkerDiedError as error:
-            return self._replace(worker, error)
+            if not worker.was_killed or number in self._tried_again:
+                return [self._replace(worker, error)]
         except HarnessError as error:
             if self._lost is None:
                 raise
-            return number, self._lost(number, str(error))
+            return [(number, self._lost(number, str(error)))]
+        self._tried_again.append(number)
+        self._size = max(1, len(self._workers) - 1)
+        print(f"A worker process was killed, {FOR_MEMORY}. Going on with {self._size}.", file=sys.stderr)  # noqa: T201  any command may have a pool
+        self._dismiss(worker)
+        return []
 
     def _replace(self, worker: _Worker, error: HarnessError) -> tuple[int, Any]:
-        """Abandon a worker's current task, and give its remaining tasks to a new process."""
+        """Abandon a worker's current task, and give its remaining tasks to another process."""
         if self._lost is None:
             raise error
         number = worker.open.popleft()
-        worker.end()
-        self._workers.remove(worker)
-        self._workers.append(self._new_worker())
-        self._workers[-1].give([*worker.open])
+        self._dismiss(worker)
         return number, self._lost(number, str(error))
 
-
-def cores() -> int:
-    """Return how many processes this one may use at once."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    def _dismiss(self, worker: _Worker) -> None:
+        worker.end()
+        self._workers.remove(worker)
+        if worker.open:
+            self._give([*worker.open])
 
 
 class WorkerDiedError(HarnessError):
@@ -233,12 +247,16 @@ class _Worker:
         self.open: deque[Any] = deque()
         self.since = monotonic()
 
+    @property
+    def was_killed(self) -> bool:
+        return hasattr(signal, "SIGKILL") and self.process.exitcode == -signal.SIGKILL
+
     def give(self, handful: list[Any]) -> None:
         if not self.open:
             self.since = monotonic()
         self.open.extend(handful)
         if handful:
-            with contextlib.suppress(BrokenPipeError):  # it died, which shows when it is read from
+            with contextlib.suppress(ConnectionError):  # it died, which shows when it is read from
                 self.pipe.send(handful)
 
     def take(self) -> tuple[int, Any]:
@@ -252,9 +270,9 @@ class _Worker:
             failure, result = self.pipe.recv()
         except (EOFError, ConnectionResetError) as error:
             self.process.join(timeout=5.0)
-            raise WorkerDiedError(
-                f"The worker process for task {self.open[0]} died (exit code {self.process.exitcode})."
-            ) from error
+            how = f"died (exit code {self.process.exitcode})"
+            how = f"was killed, {FOR_MEMORY}" if self.was_killed else how
+            raise WorkerDiedError(f"The worker process for task {self.open[0]} {how}.") from error
         number = self.open.popleft()
         self.since = monotonic()
         if failure is not None:
@@ -269,9 +287,9 @@ class _Worker:
         )
 
     def end(self) -> None:
-        """Terminate the process, even if it is busy."""
+        """Terminate the process, even if it is busy or stopped."""
         self.pipe.close()
-        self.process.terminate()
+        self.process.kill()
         self.process.join()
 
 
@@ -279,6 +297,8 @@ def _work(pipe: Connection, job: Job, inherited: list[Connection]) -> None:
     """Run a worker process: receive tasks and send back their results until the parent closes the pipe."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    if hasattr(signal, "SIGHUP"):
+        signal.signal(signal.SIGHUP, signal.SIG_IGN)
     end_safe_spawning()
     filter_output()
     for each in inherited:

@@ -97,7 +97,7 @@ class Sweep:
 
     # Choosing runs
 
-    def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase | None:  # noqa: ARG002  trials are light
+    def next_case(self, seconds: float) -> RealCase | None:  # noqa: ARG002  its trials are planned
         """Return the next case, or None if there is none until a run has ended."""
         if self._load is None and not self.grid.has_run_load and (load := self.steps.load()) is not None:
             case = replace(self._case(load[0], []), rate=load[1])

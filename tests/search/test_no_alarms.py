@@ -7,7 +7,7 @@ import pytest
 from splitbrain.plugins.registry import names
 from splitbrain.search.explore import explore, search_task
 from splitbrain.search.generate.space import Limits
-from splitbrain.support.workers import cores
+from splitbrain.support.resources import cores
 
 SEEDS_AT_ONCE = 34
 """Twice the period in which the kinds of case take turns."""

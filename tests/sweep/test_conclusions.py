@@ -107,7 +107,7 @@ def swept(grid, file=Path(), most_runs=200, kind=Model, **options):
     model = kind({})
     sweep = Sweep(SPACE, model, grid, file, 0, **options)
     for _ in range(most_runs):
-        if (case := sweep.next_case(1.0, may_be_heavy=False)) is None:
+        if (case := sweep.next_case(1.0)) is None:
             break
         verdict = model.verdict()
         findings = [Fingerprint(found["kind"], found["kind"], "", "") for found in verdict["violations"]]

@@ -47,6 +47,13 @@ class Budget:
     """No run of any kind begins after so many seconds."""
     enough: float = inf
     """The time limit for new runs once those so far make a pass."""
+    most: int | None = None
+    """A limit on the clusters at a time. Below it, the machine's load still decides."""
+
+    @property
+    def end(self) -> float:
+        """The seconds after which the command's time is up. A campaign's goes on after this search's."""
+        return self.last_start if self.last_start < inf else self.seconds or inf
 
     def end_of_new_cases(self, spent_on_follow_ups: float) -> float:
         """Return the time, in seconds from the start of the search, by which runs of new cases should end.

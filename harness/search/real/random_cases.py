@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING
 
 from ...faults.scenes.scripts import CONTEST
 from ...judging.conclusion.tally import by_reason
-from ...support.workers import cores
 from .cases import OUTAGE
 from .coverage import Feature, features_of
 from .crowd import crowd_case, has_crowds
@@ -90,9 +89,9 @@ class RandomCases:
         """Whether the next case is one of the first, which find so much that they should not wait."""
         return not self._has_dense and (self._turn < FIRST_CASES or self._is_crowd_due)
 
-    def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
-        case = self._crowd_case(seconds) or self._essential_case(seconds, may_be_heavy=may_be_heavy)
-        case = case or self._case_of_turn(seconds, may_be_heavy=may_be_heavy)
+    def next_case(self, seconds: float) -> RealCase:
+        case = self._crowd_case(seconds) or self._essential_case(seconds)
+        case = case or self._case_of_turn(seconds)
         self._due -= essentials_in(case)
         return case
 
@@ -103,12 +102,12 @@ class RandomCases:
         self._is_crowd_due = False
         return crowd_case(self._generator, seconds)
 
-    def _essential_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase | None:
+    def _essential_case(self, seconds: float) -> RealCase | None:
         """Return a case with something that a pass needs, if the first cases have left that out."""
         generator = self._generator
         if self._turn < FIRST_CASES:
             return None
-        if OUTAGE in self._due and may_be_heavy and generator.fits_outage(seconds):
+        if OUTAGE in self._due and generator.fits_outage(seconds):
             case = generator.outage(generator.blank(), generator.some_tasks())
         elif CONTEST in self._due and fits_contest(self._space, seconds):
             case = generator.blank(may_be_heavy=False)
@@ -116,28 +115,28 @@ class RandomCases:
             return None
         return with_each_kind(generator, case, seconds, self._untested, has_contest=CONTEST in self._due)
 
-    def _case_of_turn(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
+    def _case_of_turn(self, seconds: float) -> RealCase:
         turn = self._turn
         self._turn += 1
-        # The first run has the default settings. The others that begin beside it have small thresholds.
-        is_due = turn < max(FIRST_CASES, cores()) or VARIED in self._due
+        # The first run has the default settings. The second has small thresholds.
+        is_due = turn < FIRST_CASES or VARIED in self._due
         self._generator.varies_all = turn > 0 and is_due and not self._has_dense
         if self._has_dense and turn % SCENES_PERIOD:
             # Chance alone takes dozens of cases to use each fault, and a pass needs them all.
             wanted = self._untested if turn > WARM_UP_RUNS else ()
             return self._dense().case(next(self._generator.seeds), seconds, wanted)
-        case = self._case_of_scenes(turn, seconds, may_be_heavy=may_be_heavy)
+        case = self._case_of_scenes(turn, seconds)
         return with_dead_node(self._space, case, next(self._cases_of_scenes))
 
-    def _case_of_scenes(self, turn: int, seconds: float, *, may_be_heavy: bool) -> RealCase:
+    def _case_of_scenes(self, turn: int, seconds: float) -> RealCase:
         if self._has_dense:
             return calmed(self._space, self._scenes(turn, seconds, may_be_heavy=False))
         if special := _special_case(self._generator, turn, seconds):
             return special
         opening = None if turn else self._generator.opening(seconds)
-        return opening or self._scenes(turn, seconds, may_be_heavy=may_be_heavy)
+        return opening or self._scenes(turn, seconds)
 
-    def _scenes(self, turn: int, seconds: float, *, may_be_heavy: bool) -> RealCase:
+    def _scenes(self, turn: int, seconds: float, *, may_be_heavy: bool = True) -> RealCase:
         progress = self._progress
         if not turn:
             # With the default settings, so that a first finding depends on no unusual one.

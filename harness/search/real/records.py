@@ -13,6 +13,7 @@ from ...errors import writing
 from ...runner.run import FAILED_START
 from ...store.directory import RunDirectory, move_run
 from ...store.run_journals import RunResult, record_runs
+from .scratch import NOT_RUNS
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -48,15 +49,17 @@ class StoreRecords:
     _is_first: bool = True
 
     def scratch(self, seed: int, follow_up: int) -> Path:
-        return self.work / f"{seed}-{follow_up}"
+        first = self.work / f"{seed}-{follow_up}"
+        return first.with_name(f"{first.name}-alone") if first.exists() else first
 
     def add(
         self, result: RunResult, _verdict: StoredVerdict, folder: Path | None, /
     ) -> tuple[RunResult, Path | None]:
         kept = None
-        if folder is not None and folder.name == FAILED_START:
+        if folder is not None and folder.name in NOT_RUNS:
             # If the first cluster fails, the search ends, and leaves its logs where `run` would.
-            name = FAILED_START if self._is_first else f"{FAILED_START}-{result.seed}"
+            is_the_end = self._is_first and folder.name == FAILED_START
+            name = folder.name if is_the_end else f"{folder.name}-{result.seed}"
             kept = self.store / folder.parent.name / name
             result = keep_failed_start(result, folder, kept)
         elif folder is not None:

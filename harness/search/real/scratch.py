@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
+from time import time
 from typing import TYPE_CHECKING
 
 from ...judging.second_runs import FILE as SECOND_RUN_FILE
@@ -15,6 +16,11 @@ from ...store.directory import RunDirectory
 if TYPE_CHECKING:
     from ...store.stored_verdict import StoredVerdict
 
+SET_ASIDE = "beside-another"
+"""The folder with a run that another cluster may have made fail (`neighbours.py`)."""
+NOT_RUNS = (FAILED_START, SET_ASIDE)
+"""The names of the folders that are kept in place of a run."""
+
 
 def what_is_left(verdict: StoredVerdict, store: Path) -> Path | None:
     """Return the folder that a finished run has left in its temporary `store`, or None.
@@ -23,7 +29,8 @@ def what_is_left(verdict: StoredVerdict, store: Path) -> Path | None:
     """
     if verdict.run:
         return Path(verdict.run)
-    return next(chain(store.glob(f"*/{FAILED_START}"), (run.path for run in runs_in(store))), None)
+    others = (folder for name in NOT_RUNS for folder in store.glob(f"*/{name}"))
+    return next(chain(others, (run.path for run in runs_in(store))), None)
 
 
 def is_at_work(store: Path) -> bool:
@@ -31,6 +38,13 @@ def is_at_work(store: Path) -> bool:
     with suppress(OSError):  # a run that fails to start removes its folder
         return any(history.stat().st_size for history in store.glob("*/latest/history.jsonl"))
     return False
+
+
+def seconds_of_silence(store: Path) -> float:
+    """Return for how long the run in the temporary `store` has written none of its own files."""
+    with suppress(OSError):
+        return time() - max(file.stat().st_mtime for file in (store, *store.glob("*/latest/*")))
+    return 0.0
 
 
 def has_begun_its_control(store: Path) -> bool:

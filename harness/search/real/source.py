@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 class CaseSource(Protocol):
     """Where the cases of a search come from."""
 
-    def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase | None:
+    def next_case(self, seconds: float) -> RealCase | None:
         """Return the next case to run. Its faults should fit into `seconds`.
 
         None means that no case is available until one of the current runs has ended.

@@ -7,7 +7,10 @@ from dataclasses import dataclass, field, replace
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
-from ...backends.capabilities import ONE_WORKLOAD, OWN_CLIENT, UNDESCRIBED, can
+from splitbrain.systems.external import OWN_SOCKETS, External
+from splitbrain.systems.program import Program
+
+from ...backends.capabilities import ONE_WORKLOAD, OWN_CLIENT, UNDESCRIBED, any_can, can, is_adapter
 from ...errors import UsageError
 from ...faults.base import Fault, Room, check_size, check_usable
 from ...faults.claims import WEATHER, implied_weather, implies_crash_stop, needs_of
@@ -67,6 +70,22 @@ class RealSpace:
     """
     has_named_faults: bool = False
     """Whether the user chose the faults, so that none may be left out."""
+
+    @property
+    def has_own_ports(self) -> bool:
+        """Whether the nodes choose their ports themselves, so that a run needs its hosts alone."""
+        classes = self.usual[self.workloads[0]].resolved.classes.values()
+        return is_adapter(self.system) or any_can(classes, OWN_SOCKETS)
+
+    @property
+    def has_own_io(self) -> bool:
+        """Whether the nodes may use any file or port of this machine, as another cluster may too."""
+        usual = self.usual[self.workloads[0]]
+        wraps_code = any(issubclass(node, External | Program) for node in usual.resolved.classes.values())
+        is_foreign = is_adapter(self.system) or usual.resolved.uses_maelstrom or wraps_code
+        return is_foreign and not (
+            usual.spec.is_of_compose_project or usual.spec.hosts or usual.spec.endpoints
+        )
 
     def without(self, lacks: Collection[str]) -> RealSpace:
         """Return the space without the faults that need a capability which a host `lacks`."""

@@ -76,10 +76,10 @@ class UsualCases(RandomCases):
         """Whether the next case should not wait. A campaign has time for all of them."""
         return False
 
-    def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
+    def next_case(self, seconds: float) -> RealCase:
         if self._space.rooms and self._seconds_ahead > 0:
             longest = min(seconds, self._options.time_limit or seconds)
-            case = super().next_case(longest, may_be_heavy=may_be_heavy)
+            case = super().next_case(longest)
             self._seconds_ahead -= case.plan(self._space).duration
             return case
         seed = next(self._generator.seeds)

@@ -14,7 +14,6 @@ Passes that make all later runs shorter come first. Single steps come last (`sin
 
 from __future__ import annotations
 
-import os
 import time
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -28,6 +27,7 @@ from ...simulation.check_case import assess
 from ...simulation.edits import incidents, spelled_out
 from ...simulation.simulate import simulate
 from ...spec.resolve import Resolved, resolve
+from ...support import resources
 from . import isolate, remove, schedule, simplify, single_steps
 from .candidates import BudgetSpentError, Trier, symptoms_in
 from .delta_debugging import Steps, thinning
@@ -188,7 +188,7 @@ def shrink(
 
 def processors() -> int:
     """Return the default number of worker processes."""
-    return min(2, os.cpu_count() or 1)
+    return resources.workers(min(2, resources.cores()))
 
 
 def size_of(case: RunSpec, facts: Facts | None = None) -> Size:

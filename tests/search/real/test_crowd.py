@@ -76,7 +76,7 @@ def test_the_first_three_cases_of_a_search_are_urgent_but_none_of_a_campaign(sto
     urgent = []
     for _ in range(4):
         urgent.append(source.is_urgent)
-        source.next_case(300, may_be_heavy=True)
+        source.next_case(300)
     assert urgent == [True, True, True, False]
     assert not UsualCases(RunOptions(STORE), store, 0, Progress()).is_urgent
 

@@ -65,7 +65,7 @@ def test_dense_cases_vary_the_workloads_options_but_not_those_that_the_user_fixe
 
 def test_a_search_soon_plans_each_fault_that_no_valid_run_has_had(paxos):
     source = RandomCases(paxos, 0, Progress())
-    plans = [source.next_case(60, may_be_heavy=False).plan(paxos) for _ in range(16)]
+    plans = [source.next_case(60).plan(paxos) for _ in range(16)]
     assert set().union(*(plan.fault_names for plan in plans[1:])) >= paxos.faults.keys() - {"blackout"}
     assert "blackout" in plans[0].fault_names
 
@@ -73,7 +73,7 @@ def test_a_search_soon_plans_each_fault_that_no_valid_run_has_had(paxos):
 def test_scenes_beside_dense_cases_are_calm_unless_the_user_chose_the_rate():
     for asked, expected in ((None, 30.0), (200.0, 200.0)):
         space = open_space(RunOptions("raft", on="local", rate=asked))
-        first = RandomCases(space, 0, Progress()).next_case(60.0, may_be_heavy=True)
+        first = RandomCases(space, 0, Progress()).next_case(60.0)
         assert (first.is_dense, first.options(space).rate) == (False, expected)
 
 
@@ -101,7 +101,7 @@ def test_a_search_does_not_borrow_the_plan_or_the_settings_of_a_seeded_bug():
 def test_servers_get_lasting_loss_delay_and_slow_disks_on_all_nodes_under_other_faults():
     space = open_space(RunOptions("etcd"))
     source = RandomCases(space, 0, Progress())
-    cases = [source.next_case(60, may_be_heavy=False) for _ in range(21)]
+    cases = [source.next_case(60) for _ in range(21)]
     in_rotation = [case for case in cases if not case.is_crowded]
     weather = [case.scenes[0].faults for case in in_rotation[1::5]]
     assert [faults[0].fault for faults in weather] == ["lossy", "slow", "lossy", "slow-disk"]

@@ -47,7 +47,7 @@ def voter_and_rivals(verdict):
 
 
 def test_the_first_minute_has_each_fault_and_a_contest(store):
-    case = RandomCases(store, 0, Progress()).next_case(54, may_be_heavy=True)
+    case = RandomCases(store, 0, Progress()).next_case(54)
     assert {name for scene in case.scenes for name in scene.names} >= set(store.faults)
     assert "contest" in lengths(case)
     brief = {name for scene in case.scenes if scene.name == "brief" for name in scene.names}
@@ -72,7 +72,7 @@ def test_the_second_case_has_the_smallest_thresholds_and_the_failovers():
 @pytest.mark.needs("iptables")
 def test_the_second_case_loses_replies_since_the_first_may_find_no_time_for_that(store):
     source = RandomCases(store, 0, Progress())
-    _, second = (source.next_case(50, may_be_heavy=True) for _ in range(2))
+    _, second = (source.next_case(50) for _ in range(2))
     assert ["lost-reply"] in [scene.names for scene in second.scenes]
 
 
@@ -96,9 +96,9 @@ def test_a_pass_needs_a_contest_and_a_variation(store):
 
 def test_what_an_undecided_run_had_comes_again(store):
     source = RandomCases(store, 0, Progress())
-    first, *_ = (source.next_case(300, may_be_heavy=True) for _ in range(4))
+    first, *_ = (source.next_case(300) for _ in range(4))
     source.learn(ended(store, first, "unknown"), stored({}), None)
-    assert "contest" in lengths(source.next_case(300, may_be_heavy=True))
+    assert "contest" in lengths(source.next_case(300))
 
 
 def test_whoever_names_the_faults_needs_no_others():

@@ -152,7 +152,7 @@ def test_a_fault_that_was_asked_for_and_cannot_work_is_refused():
 @pytest.mark.costly
 def test_the_first_run_of_a_search_has_the_defaults(etcd):
     for seed in range(10):
-        case = RandomCases(etcd, seed, Progress()).next_case(60, may_be_heavy=True)
+        case = RandomCases(etcd, seed, Progress()).next_case(60)
         assert (case.settings, case.nodes, case.is_heavy, case.workload) == ({}, None, False, "register")
 
 

@@ -42,21 +42,21 @@ def test_a_fault_is_lengthened_with_those_around_it_and_later_ones_wait():
     ("demands", "has_room"), [([0.5, 0.5], True), ([1.1, 1.1], True), ([1.9, 1.9, 1.9, 0.2], False)]
 )
 def test_a_cluster_that_rests_for_a_moment_makes_no_room_for_another(monkeypatch, demands, has_room):
-    machine = {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": 2}
+    machine = {"monotonic": 0.0, "idle_seconds": 0.0, "cores": 2}
     for name in machine:
         monkeypatch.setattr(runs, name, partial(machine.get, name))
     capacity = runs.Capacity(None)
     answers = []
     for demand in demands:
         machine["monotonic"] += 2
-        machine["_idle_seconds"] += 2 * (2 - demand)
+        machine["idle_seconds"] += 2 * (2 - demand)
         answers.append(capacity.has_room(1))
     assert answers[-1] is has_room
 
 
 @pytest.mark.parametrize(("cores", "idle", "has_room"), [(2, 0.4, True), (2, 0.2, False), (1, 0.4, False)])
 def test_an_urgent_run_needs_only_some_of_another_core(monkeypatch, cores, idle, has_room):
-    machine = {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": cores}
+    machine = {"monotonic": 0.0, "idle_seconds": 0.0, "cores": cores}
     for name in machine:
         monkeypatch.setattr(runs, name, partial(machine.get, name))
     urgent = runs.Capacity(None)
@@ -67,7 +67,7 @@ def test_an_urgent_run_needs_only_some_of_another_core(monkeypatch, cores, idle,
 
 
 def test_a_busy_machine_gets_some_light_clusters_until_one_has_an_outage(monkeypatch):
-    for name, value in {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": 2}.items():
+    for name, value in {"monotonic": 0.0, "idle_seconds": 0.0, "cores": 2}.items():
         monkeypatch.setattr(runs, name, lambda value=value: value)
     capacity = runs.Capacity(None, runs.OF_DENSE_CASES)
     assert [capacity.has_room(running) for running in (3, 4)] == [True, False]
@@ -78,7 +78,7 @@ def test_a_busy_machine_gets_some_light_clusters_until_one_has_an_outage(monkeyp
 
 @pytest.mark.parametrize(("ended", "has_room"), [(0, False), (1, True)])
 def test_there_are_no_more_clusters_than_cores_until_a_run_has_ended(monkeypatch, ended, has_room):
-    machine = {"monotonic": 0.0, "_idle_seconds": 0.0, "cores": 2}
+    machine = {"monotonic": 0.0, "idle_seconds": 0.0, "cores": 2}
     for name in machine:
         monkeypatch.setattr(runs, name, partial(machine.get, name))
     capacity = runs.Capacity(None)
@@ -98,7 +98,7 @@ def test_only_a_heavy_load_that_swamped_the_system_is_left_out_of_its_follow_up(
 def test_calm_runs_win_a_cluster_back_and_more_are_needed_after_each_setback(monkeypatch):
     clock = count(step=2)
     monkeypatch.setattr(runs, "monotonic", partial(next, clock))
-    monkeypatch.setattr(runs, "_idle_seconds", lambda: runs.cores() * next(clock))
+    monkeypatch.setattr(runs, "idle_seconds", lambda: runs.cores() * next(clock))
     usual = prepare(RunOptions(f"{TOY}:Toy", "local", faults=())).spec
     capacity = runs.Capacity(None)
     for needed in (2, 4):

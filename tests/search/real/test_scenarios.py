@@ -19,7 +19,7 @@ ELECTED = Path(__file__).with_name("elected") / "elected.py"
 
 def first_cases(space, count, seed=0):
     source = RandomCases(space, seed, Progress())
-    return [source.next_case(300, may_be_heavy=True) for _ in range(count)]
+    return [source.next_case(300) for _ in range(count)]
 
 
 @pytest.fixture(scope="module")

@@ -7,22 +7,23 @@ elsewhere come first. If nothing relevant changed in between, one of them fails 
 from __future__ import annotations
 
 from collections import defaultdict
-from contextlib import closing
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain, count, filterfalse, islice
 from math import ceil
 from time import monotonic
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ....errors import HarnessError, UsageError
 from ....judging.conclusion.summary import conclude_runs
 from ....judging.conclusion.tally import Tally
-from ....support.workers import cores, results
+from ....support.resources import workers
+from ....support.workers import Job, Pool
 from .revision_runs import Recording, RevisionRuns, Shown, is_drawn
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable, Iterator
 
     from ....simulation.replay_file import Replay
     from .suspects import Suspects
@@ -105,11 +106,10 @@ class Bisection:
     seconds: float
     interrupted: Callable[[], bool]
     progress: Callable[[int, int, float], object]
+    jobs: int | None = None
 
     def __post_init__(self) -> None:
         self._began = monotonic()
-        # With one job all revisions would be loaded into this process, one over the other.
-        self._jobs = max(2, cores())
         self._near = filterfalse(is_drawn, count(1))
         self._drawn = filter(is_drawn, count(1))
         self._seen: dict[int, dict[int, bool]] = defaultdict(dict)
@@ -131,6 +131,12 @@ class Bisection:
         self._learn()
         return self._answer(self._narrow_down())
 
+    @contextmanager
+    def _results(self, job: Job, numbers: Iterable[int]) -> Iterator[Iterator[tuple[int, Any]]]:
+        """Make runs in new processes. In this one, the revisions would be loaded one over the other."""
+        with Pool(job, workers(self.jobs)) as pool:
+            yield pool.results(numbers)
+
     @property
     def _elapsed(self) -> float:
         return monotonic() - self._began
@@ -143,7 +149,7 @@ class Bisection:
         """
         bad = len(self.suspects.ids) - 1
         self.revision_runs.tree.check_out(self.suspects.ids[bad])
-        with closing(results(self.revision_runs, [0], self._jobs)) as shown:
+        with self._results(self.revision_runs, [0]) as shown:
             itself = next(seen for _, seen in shown)
         if not self.wanted or self.wanted.intersection(itself.kinds):
             self.wanted = {itself.finding}
@@ -250,7 +256,7 @@ class Bisection:
         without_evidence = 0
         numbers = chain(known, islice(self._near, NEARBY_RUNS), self._drawn)
         try:
-            with closing(results(self.revision_runs, numbers, self._jobs)) as shown:
+            with self._results(self.revision_runs, numbers) as shown:
                 for number, alone in shown:
                     result = self._with_doubts(place, number, alone)
                     waiting.discard(number)
@@ -301,6 +307,6 @@ class Bisection:
     def _recorded(self, place: int, number: int) -> Replay:
         """Return a run of a revision as a replay."""
         self.revision_runs.tree.check_out(self.suspects.ids[place])
-        with closing(results(Recording(self.revision_runs), [number], self._jobs)) as recorded:
+        with self._results(Recording(self.revision_runs), [number]) as recorded:
             replayed: Replay = next(recorded)[1]
             return replayed

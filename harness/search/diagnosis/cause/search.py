@@ -19,7 +19,8 @@ from ....simulation.edits import cut_off, spelled_out
 from ....simulation.repetition import check_case
 from ....simulation.simulate import SimulatedOutcome, simulate
 from ....spec.resolve import resolve
-from ....support.workers import cores, results
+from ....support.resources import workers
+from ....support.workers import results
 from .curves import FUTURES_PER_BATCH, Curve
 from .executed import HandledEvent, execute
 from .futures import KINDS, Continuation, another_chance, future
@@ -146,7 +147,7 @@ def find_cause(
     case, outcome, assessment, kind = failing_case(case, kind)
     curves = {continuation: Curve(outcome.steps) for continuation in KINDS}
     done = 0
-    with closing(results(Futures(case, kind), _numbers(curves), jobs or cores())) as tries:
+    with closing(results(Futures(case, kind), _numbers(curves), workers(jobs))) as tries:
         for number, fails in tries:
             step, draw = divmod(number, NUMBERS_PER_STEP)
             curves[KINDS[draw % len(KINDS)]].add(step, fails=fails)
