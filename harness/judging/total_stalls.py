@@ -30,7 +30,6 @@ from ..spec.reach import Reach
 from .rules.default_claims import stalls_with_default_named
 from .rules.excuses import unasked_leader
 from .rules.healthy_spans import healthy_spans, membership_changes
-from .rules.objections import Doubt, unless
 from .rules.service import is_awaited_in_silence, may_have_come_back
 from .rules.timeline import claimed_reach
 
@@ -61,8 +60,9 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
             result = check_liveness(spans, run.history, facts.liveness_timeout, (), lost=lost_requests)
     if result.violations and _was_not_asked_in_the_end(facts, result.violations[0].evidence):
         return []  # the other rules report the outage as far as it is known
-    if result.violations and isinstance(doubt := unless(unasked_leader(facts), result.violations[0]), Doubt):
-        return [CheckResult(result.checker, "unknown", result.method, doubt.sentence, cause=doubt.cause)]
+    if result.violations and (excuse := unasked_leader(facts)):
+        reason = f"{result.violations[0].summary} This is not counted as a violation: {excuse.why}."
+        return [CheckResult(result.checker, "unknown", result.method, reason, cause=excuse.cause)]
     return [] if result.certificate is None else [stalls_with_default_named(facts, result)]
 
 

@@ -38,6 +38,7 @@ from ..judging.gather import facts_of
 from ..judging.judge_run import judge_run
 from ..judging.outage_context import CHECKS_OF_SERVICE, SANITY_CHECKS_OF_SERVICE, first_trouble
 from ..judging.rules.attempts import FOREVER
+from ..judging.rules.excuses import apply_excuses
 from ..judging.rules.keys import judge_keys
 from ..judging.rules.objections import Doubt
 from ..judging.rules.service import judge_service
@@ -189,7 +190,9 @@ def _first_objection(judgement: Judgement, *, has_longer_timeouts_throughout: bo
         and all(sanity_check.held for sanity_check in sanity_checks)
     ):
         return conclude(checks, gates=sanity_checks).reason
-    objections = chain(judge_service(judgement.facts), judge_keys(judgement.facts))
+    objections = apply_excuses(
+        judgement.facts, chain(judge_service(judgement.facts), judge_keys(judgement.facts))
+    )
     return next((objection.sentence for objection in objections if isinstance(objection, Doubt)), "")
 
 

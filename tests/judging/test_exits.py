@@ -4,8 +4,9 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.backends.incarnations import KILL, STOP, ChildCrash
-from splitbrain.judging.rules.exits import crashes, judge_exits
-from splitbrain.judging.rules.staying_up import judge_staying_up, stay_up_time
+from splitbrain.judging.rules.exits import crashes
+from splitbrain.judging.rules.staying_up import stay_up_time
+from tests.judging.excused import judge_exits, judge_staying_up
 from tests.judging.stories import (
     ROT,
     WIPE,

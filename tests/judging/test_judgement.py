@@ -12,9 +12,9 @@ from splitbrain.judging.remarks.not_tested import coverage_of_faults
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track
 from splitbrain.judging.rules.hits import misses
 from splitbrain.judging.rules.judgement import judge_facts
-from splitbrain.judging.rules.workers import judge_workers
 from splitbrain.store.run_journals import RunResult
 from splitbrain.verdict import conclude
+from tests.judging.excused import judge_workers
 from tests.judging.stories import (
     CONFLICT,
     ROT,

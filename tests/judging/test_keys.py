@@ -3,9 +3,10 @@
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.judging.rules.keys import final_reads_answered, judge_keys
+from splitbrain.judging.rules.keys import final_reads_answered
 from splitbrain.runner.key_rounds import unused_keys
 from splitbrain.support.server_records import ABANDONED
+from tests.judging.excused import judge_keys
 from tests.judging.stories import CONFLICT, ROT, asked, ending, facts, fault, ns, outcome
 
 END = ending(final=10, read_back=10, keys=2)

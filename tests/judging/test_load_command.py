@@ -2,8 +2,8 @@
 
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.hits import remarks_on_what_was_not_tested
-from splitbrain.judging.rules.service import judge_service
 from splitbrain.judging.rules.waiting import Next
+from tests.judging.excused import judge_service
 from tests.judging.stories import Store, asked, facts, node, ns, outcome
 
 

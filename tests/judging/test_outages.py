@@ -7,8 +7,8 @@ from splitbrain.checkers.result import Violation
 from splitbrain.judging.rules.attempts import Attempt
 from splitbrain.judging.rules.missed_claims import missed_claims
 from splitbrain.judging.rules.roles import standbys_of
-from splitbrain.judging.rules.service import judge_service
 from splitbrain.judging.rules.waiting import has_shown_service
+from tests.judging.excused import judge_service
 from tests.judging.stories import Store, asked, ending, facts, fault, ns, outcome
 
 ALL = "n1 n2 n3"

@@ -7,9 +7,10 @@ from msgspec.structs import replace
 
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.judgement import judge_facts
-from splitbrain.judging.rules.rates import judge_rates, remarks_on_allowed_failures
+from splitbrain.judging.rules.rates import remarks_on_allowed_failures
 from splitbrain.judging.rules.shares import Share, chance_of_rise
 from splitbrain.judging.rules.waiting import Next
+from tests.judging.excused import judge_rates
 from tests.judging.stories import Store, asked, ending, facts, fault, incarnation, node, ns, outcome
 
 ALL = "n1 n2 n3"

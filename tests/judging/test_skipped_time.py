@@ -3,13 +3,9 @@
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.availability import Availability
-from splitbrain.judging.rules.exits import judge_exits
 from splitbrain.judging.rules.judgement import judge_facts
-from splitbrain.judging.rules.keys import judge_keys
-from splitbrain.judging.rules.service import judge_service
-from splitbrain.judging.rules.staying_up import judge_staying_up
 from splitbrain.judging.rules.waiting import Next
-from splitbrain.judging.rules.workers import judge_workers
+from tests.judging.excused import judge_exits, judge_keys, judge_service, judge_staying_up, judge_workers
 from tests.judging.stories import asked, ending, facts, incarnation, killed, node, ns, outcome, worker
 
 SKIP = {"skip_idle": ns(100)}

@@ -5,9 +5,7 @@ from msgspec.structs import replace
 
 from splitbrain.judging.rules.cut_off import judge_cut_off
 from splitbrain.judging.rules.missed_claims import judge_stalls
-from splitbrain.judging.rules.rates import judge_rates
-from splitbrain.judging.rules.service import judge_service
-from splitbrain.judging.rules.staying_up import judge_staying_up
+from tests.judging.excused import judge_rates, judge_service, judge_staying_up
 from tests.judging.stories import (
     Store,
     asked,

@@ -13,6 +13,7 @@ from splitbrain.checkers.values import listed
 
 from ...faults.claims import WEATHER
 from ...verdict import Cause
+from .excuses import apply_excuses
 from .facts import Facts, Span
 from .keys import judge_keys
 from .missed_claims import judge_stalls
@@ -40,7 +41,7 @@ def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
             yield Doubt(
                 Cause.DID_NOT_SERVE, f"{listed(idle)} had finished no job since {seconds(quiet.start)}."
             )
-    for objection in objections:
+    for objection in apply_excuses(facts, objections):
         yield objection if isinstance(objection, Doubt) else Doubt(Cause.DID_NOT_SERVE, objection.summary)
 
 

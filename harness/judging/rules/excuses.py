@@ -1,7 +1,8 @@
 """Decides when a node may exit or refuse requests without that being a violation.
 
-The other rules ask these functions. Each returns the first reason that applies, or None if the system is to
-blame. An `Excuse` turns a violation into a doubt, which makes the run unknown.
+`apply_excuses` is the one place where an `Excuse` turns a rule's charge into a doubt, which makes the run
+unknown. It asks these functions. Each returns the first reason that applies, or None if the system is to
+blame.
 
     harm_behind_exit        a process stopped: had a fault harmed its node?
     excuse_for_errors       requests failed: was that the doing of the adapter (the user's client code) or of
@@ -36,12 +37,12 @@ from ...verdict import Cause
 from .adapter_errors import SAY_WHAT_IT_MEANS, is_adapters_fault
 from .attempts import FOREVER, Attempt
 from .facts import Span, once_for_facts
-from .objections import Excuse
+from .objections import Charge, Doubt, Excuse, Exit, Finding, Objection, Silence
 from .roles import unasked_leaders
 from .thresholds import MIN_ABORTS, PARTS_OF_AN_OUTAGE, SETTLE
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from ...backends.incarnations import IncarnationRecord, NodeRecord
     from .facts import Facts
@@ -75,6 +76,28 @@ class Harm(NamedTuple):
     condition: Condition
     start: int
     cleared: int
+
+
+def apply_excuses(facts: Facts, findings: Iterable[Finding]) -> list[Objection]:
+    """Turn each charge into its violation or, if it has an excuse, into a doubt. Keep the rest as it is."""
+    return [_decide(facts, found) if isinstance(found, Charge) else found for found in findings]
+
+
+def _decide(facts: Facts, charge: Charge) -> Objection:
+    excuse = _excuse_for(facts, charge.grounds) or charge.excuse
+    if excuse is None:
+        return charge.violation
+    return Doubt(
+        excuse.cause, f"{charge.violation.summary} This is not counted as a violation: {excuse.why}."
+    )
+
+
+def _excuse_for(facts: Facts, grounds: Silence | Exit) -> Excuse | None:
+    if isinstance(grounds, Exit):
+        return excuse_for_crash_loop(facts, grounds.node, grounds.started) if grounds.is_loop else None
+    return excuse_for_errors(facts, grounds.refusals) or excuse_for_silence(
+        facts, grounds.last_worked, grounds.nodes, grounds.refusals
+    )
 
 
 @once_for_facts

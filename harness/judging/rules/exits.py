@@ -46,11 +46,11 @@ from .excuses import (
     NOT_SKIPPED,
     Condition,
     Harm,
-    excuse_for_silence,
+    apply_excuses,
     harm_behind_exit,
     hidden_damage,
 )
-from .objections import Doubt, Excuse, Objection, seconds, unless
+from .objections import Charge, Doubt, Excuse, Exit, Finding, Silence, seconds
 from .thresholds import SETTLE
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ REASON_CHARACTERS = 200
 class Rulings:
     """The result of judging a run's exits: the violations and doubts, and the exits that were allowed."""
 
-    objections: list[Objection] = field(default_factory=list)
+    objections: list[Finding] = field(default_factory=list)
     allowed: dict[str, list[IncarnationRecord]] = field(default_factory=lambda: defaultdict(list))
     """The exits that are no violations but deserve a remark, by the text of that remark."""
 
@@ -99,7 +99,8 @@ def judge_exits(facts: Facts, since: int = -FOREVER) -> Rulings:
 
 def _judge_children(facts: Facts, rulings: Rulings) -> None:
     # A wrapper script ends with the status of its child, and that is one crash.
-    violations = [objection for objection in rulings.objections if isinstance(objection, Violation)]
+    objections = apply_excuses(facts, rulings.objections)
+    violations = [objection for objection in objections if isinstance(objection, Violation)]
     crashed = {violation.evidence.get("node") for violation in violations}
     for node in facts.nodes.values():
         if node.name not in crashed:
@@ -139,15 +140,15 @@ def crashes(facts: Facts) -> list[NodeExited]:
     """Return the exits that count as crashes, which properties see as `Run.exits`."""
     return [
         NodeExited(objection.evidence["node"], objection.evidence["status"], objection.evidence["log"])
-        for objection in judge_exits(facts).objections
+        for objection in apply_excuses(facts, judge_exits(facts).objections)
         if isinstance(objection, Violation) and objection.kind == "CRASH"
     ]
 
 
-def _rule_on_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str | None:  # noqa: PLR0911  a case for each exception
+def _rule_on_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Finding | str | None:  # noqa: PLR0911  a case for each exception
     """Decide what one exit of a node's process means for the verdict.
 
-    Return a `Violation`, a `Doubt` (which makes the run UNKNOWN), the text of a remark if the exit is allowed
+    Return a `Charge`, a `Doubt` (which makes the run UNKNOWN), the text of a remark if the exit is allowed
     but worth mentioning, or None if there is nothing to say.
     """
     has_stopped_when_asked = incarnation.asked == STOP and incarnation.obeyed
@@ -176,7 +177,14 @@ def _rule_on_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
     excuse = (
         None if is_crash(incarnation.status, incarnation.log) else hidden_damage(facts, node, incarnation)
     )
-    return unless(excuse, crash(node.name, incarnation.status, incarnation.log, incarnation.end))
+    return _charge(node, incarnation, excuse)
+
+
+def _charge(
+    node: NodeRecord, incarnation: IncarnationRecord, excuse: Excuse | None = None, how: str = ""
+) -> Charge:
+    violation = crash(node.name, incarnation.status, incarnation.log, incarnation.end, how)
+    return Charge(violation, Exit(node.name, incarnation.started, incarnation.end), excuse)
 
 
 def crash(node: str, status: str, log: str, time: int | None, how: str = "") -> Violation:
@@ -188,7 +196,7 @@ def crash(node: str, status: str, log: str, time: int | None, how: str = "") -> 
     return Violation("CRASH", summary.rstrip(), evidence)
 
 
-def _rule_on_deliberate_stop(harm: Harm, node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str:
+def _rule_on_deliberate_stop(harm: Harm, node: NodeRecord, incarnation: IncarnationRecord) -> Finding | str:
     """Judge a process that exited on purpose after a disk fault, or after its removal from the cluster.
 
     Normally that is allowed, and the text of a remark is returned. But if the request for removal got no
@@ -197,23 +205,15 @@ def _rule_on_deliberate_stop(harm: Harm, node: NodeRecord, incarnation: Incarnat
     """
     if harm.condition is not Condition.IN_DOUBT:
         return f"stopped {harm.condition.value}"
-    violation = crash(node.name, incarnation.status, incarnation.log, incarnation.end)
     if is_unclean_stop(incarnation.status, incarnation.log):
-        return violation
-    return unless(
-        Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}, which got no answer"), violation
-    )
+        return _charge(node, incarnation)
+    excuse = Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}, which got no answer")
+    return _charge(node, incarnation, excuse)
 
 
-def _rule_on_requested_stop(node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str:
+def _rule_on_requested_stop(node: NodeRecord, incarnation: IncarnationRecord) -> Finding | str:
     if is_unclean_stop(incarnation.status, incarnation.log):
-        return crash(
-            node.name,
-            incarnation.status,
-            incarnation.log,
-            incarnation.end,
-            "crashed when it was asked to stop",
-        )
+        return _charge(node, incarnation, how="crashed when it was asked to stop")
     if incarnation.overdue:
         return "was killed because it did not stop when asked"
     # Many programs exit with a status of their own choice on a signal.
@@ -222,7 +222,7 @@ def _rule_on_requested_stop(node: NodeRecord, incarnation: IncarnationRecord) ->
 
 def _rule_on_finished_container(
     facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
-) -> Objection | None:
+) -> Finding | None:
     """Decide whether a container that exited with status 0 has crashed, or was a one-off job that finished.
 
     A compose file need not say which containers are one-off jobs. So the exit is a crash if the container has
@@ -232,7 +232,7 @@ def _rule_on_finished_container(
         return None
     has_served = node.shows_readiness and node.lives[0].up is not None
     if has_served or node.name in facts.jobs:
-        return crash(node.name, incarnation.status, incarnation.log, incarnation.end)
+        return _charge(node, incarnation)
     return Doubt(
         Cause.SET_UP if incarnation.end <= facts.quiet[0].end else Cause.DID_NOT_SERVE,
         f"{node.name} exited with status 0 at {seconds(incarnation.end)}, "
@@ -241,22 +241,19 @@ def _rule_on_finished_container(
     )
 
 
-def _rule_on_overdue_start(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Objection:
+def _rule_on_overdue_start(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Finding:
     """Rule on a process that was killed for starting too slowly: an outage, unless there is an excuse."""
     summary = f"{node.name} did not come up again: {incarnation.status}."
     evidence = {"nodes": [node.name], "time": incarnation.started, "errors": incarnation.status}
-    excuse = excuse_for_silence(facts, incarnation.started, [node.name])
-    if (
-        incarnation.end - incarnation.started < facts.skip_idle
-    ):  # the extra time that the user grants with `--skip-idle`
-        excuse = excuse or NOT_SKIPPED
+    excuse = NOT_SKIPPED if incarnation.end - incarnation.started < facts.skip_idle else None
     for fault in facts.faults:
         # A server may open its port only when it has reached its peers.
         injected = facts.injection_of(fault)
         was_on = injected is not None and injected < incarnation.end
         if was_on and (fault.ended or FOREVER) > incarnation.started + SETTLE:
             excuse = excuse or Excuse(Cause.DID_NOT_SERVE, f"{fault.id} was on meanwhile")
-    return unless(excuse, Violation("LIVE", summary, evidence))
+    silence = Silence(incarnation.started, incarnation.end, [node.name])
+    return Charge(Violation("LIVE", summary, evidence), silence, excuse)
 
 
 def never_worked(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:

@@ -1,9 +1,10 @@
 """Applies all rules to the facts of a run, and collects their checks, sanity checks and remarks.
 
-One bug should give one finding, so the order matters. Exits come first, since a crash explains why nodes are
-silent. Then come whole nodes, single keys, rates of failure and short stalls, each only if none before it has
-found a violation. The objections of a rule become one `CheckResult`: false if there is a violation among
-them, and unknown if there are only doubts.
+The rules return all that they object to, `excuses.apply_excuses` turns some of that into doubts, and only
+then is the rest narrowed down, so that one bug gives one finding. Exits come first, since a crash explains
+why nodes are silent. Then come whole nodes, single keys, rates of failure and short stalls. The objections of
+a rule become one `CheckResult`: false if there is a violation among them, and unknown if there are only
+doubts.
 
 A sanity check is a condition without which a pass would mean nothing. A running system is one that somebody
 else has started, so that only its clients see what happens. It has some rules of its own
@@ -26,13 +27,13 @@ from .availability import remarks_on_slower_recoveries
 from .cut_off import judge_cut_off
 from .default_claims import remarks_on_default_claims
 from .each_node import judge_each_node, remarks_on_usual_refusals
-from .excuses import NOT_SKIPPED, excuse_for_silence
+from .excuses import NOT_SKIPPED, apply_excuses
 from .exits import judge_exits
 from .gaps import remarks_on_gaps
 from .hits import remarks_on_what_was_not_tested
 from .keys import final_reads_answered, judge_keys
 from .missed_claims import judge_stalls
-from .objections import Doubt, Objection, unless
+from .objections import Charge, Doubt, Finding, Objection, Silence
 from .rates import judge_rates, remarks_on_allowed_failures
 from .sanity_checks import remarks_on_faults, sanity_checks
 from .service import judge_service
@@ -138,15 +139,15 @@ def _collect_remarks(
 
 
 def _with_crashes(
-    facts: Facts, checks: Sequence[CheckResult], exits: Sequence[Objection], *, interrupted: bool
+    facts: Facts, checks: Sequence[CheckResult], exits: Sequence[Finding], *, interrupted: bool
 ) -> list[CheckResult]:
     """Return `checks` with one more result, which says whether any node crashed.
 
     The result for liveness is moved behind it, since a crash explains why a system stopped serving.
     """
-    objections = list(exits)
-    if not interrupted and not any(isinstance(objection, Violation) for objection in exits):
-        objections += judge_staying_up(facts, stay_up_time(facts))
+    objections = apply_excuses(facts, exits)
+    if not interrupted and not _violations(objections):
+        objections += apply_excuses(facts, judge_staying_up(facts, stay_up_time(facts)))
     may_miss_exits = facts.is_running_system or any(node.has_hidden_children for node in facts.nodes.values())
     if may_miss_exits and not objections:  # don't claim that no node exited if we could not have seen it
         return list(checks)
@@ -165,22 +166,40 @@ def _remarks_on_the_machine(facts: Facts, all_sanity_checks: Sequence[SanityChec
 
 def _check_recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
     """Judge whether nodes, workers and keys work again after the faults. Return only what did not pass."""
-    service = judge_service(facts)
-    if not service and facts.is_running_system:
-        service = [*parts.running_rules.judge_endpoints(facts)]
+    # Excuses come before the choice. Otherwise an outage that has one would hide a later violation.
+    by_rule = {rule: apply_excuses(facts, found) for rule, found in _ask_rules(facts, checked).items()}
+    chosen = _choose(by_rule)
+    return [_result_of(name, "operations", objections) for name, objections in chosen.items() if objections]
+
+
+def _ask_rules(facts: Facts, checked: Sequence[CheckResult]) -> dict[str, Iterable[Finding]]:
+    """Return all that the rules of service object to, by what they look at."""
+    endpoints = parts.running_rules.judge_endpoints(facts) if facts.is_running_system else ()
     # The property `workers-recover` asks the same as `judge_workers`, so only one of the two is applied.
-    if not service and all(check.checker != "workers-recover" for check in checked):
-        service = judge_workers(facts)
-    by_check = {"recovery": service}
-    if not any(isinstance(objection, Violation) for objection in service):
-        by_check["readable"] = list(judge_keys(facts))
-    # A node that serves nothing and a key that is broken also raise the rates, and say more.
-    if not any(isinstance(objection, Violation) for objection in chain(*by_check.values())):
-        by_check["recovery"] = [*service, *judge_rates(facts)] or [
-            *judge_stalls(facts),
-            *judge_each_node(facts),
-        ]
-    return [_result_of(name, "operations", objections) for name, objections in by_check.items() if objections]
+    workers = judge_workers(facts) if all(check.checker != "workers-recover" for check in checked) else ()
+    return {
+        "nodes": chain(judge_service(facts), endpoints, workers),
+        "keys": judge_keys(facts),
+        "rates": judge_rates(facts),
+        "rest": chain(judge_stalls(facts), judge_each_node(facts)),
+    }
+
+
+def _choose(by_rule: Mapping[str, Sequence[Objection]]) -> dict[str, Sequence[Objection]]:
+    """Return the objections to report, by the name of their check.
+
+    A node that serves nothing also refuses its keys, and either raises the rates. So the first says the most.
+    """
+    if outages := _violations(by_rule["nodes"]):
+        return {"recovery": outages[:1]}
+    nodes = by_rule["nodes"][:1]
+    if _violations(by_rule["keys"]):
+        return {"recovery": nodes, "readable": by_rule["keys"]}
+    return {"recovery": [*nodes, *by_rule["rates"]] or by_rule["rest"], "readable": by_rule["keys"]}
+
+
+def _violations(objections: Iterable[Objection]) -> list[Violation]:
+    return [objection for objection in objections if isinstance(objection, Violation)]
 
 
 def _check_interrupted_run(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
@@ -191,8 +210,7 @@ def _check_interrupted_run(facts: Facts, checked: Sequence[CheckResult]) -> list
 
 def _result_of(name: str, method: str, objections: Iterable[Objection], otherwise: str = "") -> CheckResult:
     objections = list(objections)
-    violations = [objection for objection in objections if isinstance(objection, Violation)]
-    if violations:
+    if violations := _violations(objections):
         return CheckResult(name, False, method, violations[0].summary, violations[:VIOLATIONS_SHOWN])
     doubts = [objection for objection in objections if isinstance(objection, Doubt)]
     if not doubts:
@@ -212,10 +230,8 @@ def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
     if check.checker not in RESTING_ON_SILENCE or not check.violations:
         return check
     last_job = max((ends[-1] for ends in facts.jobs.values()), default=0)
-    excuse = excuse_for_silence(facts, last_job)
-    if excuse is None and facts.now < facts.horizon:
-        excuse = NOT_SKIPPED
-    doubt = unless(excuse, check.violations[0])
+    excuse = NOT_SKIPPED if facts.now < facts.horizon else None
+    (doubt,) = apply_excuses(facts, [Charge(check.violations[0], Silence(last_job, facts.now), excuse)])
     if not isinstance(doubt, Doubt):
         return check
     return replace(

@@ -1,4 +1,8 @@
-"""The results of the rules that judge a run: a violation makes it INVALID, and a `Doubt` makes it UNKNOWN."""
+"""What the rules object to in a run: a violation makes it INVALID, and a `Doubt` makes it UNKNOWN.
+
+A rule that finds a violation in silence or in an exit can't know whether the system is to blame. It returns a
+`Charge`, which says what the violation rests on, and `excuses.apply_excuses` decides.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +12,10 @@ from splitbrain.checkers.result import Violation
 from splitbrain.systems.contract import SECOND
 
 if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
     from ...verdict import Cause
+    from .attempts import Attempt
 
 
 class Doubt(NamedTuple):
@@ -29,14 +36,39 @@ class Excuse(NamedTuple):
     why: str
 
 
+class Silence(NamedTuple):
+    """The grounds of a charge that something did not happen in time."""
+
+    last_worked: int
+    until: int
+    nodes: Collection[str] = ()
+    """The nodes that fail while others serve. It is empty if the whole system fails."""
+    refusals: Sequence[Attempt] = ()
+    """The failed operations, if clients saw the outage."""
+
+
+class Exit(NamedTuple):
+    """The grounds of a charge that a node's process, which ran from `started` to `ended`, has exited."""
+
+    node: str
+    started: int
+    ended: int
+    is_loop: bool = False
+    """Whether it is the last of many that a restart policy has started."""
+
+
+class Charge(NamedTuple):
+    """A violation that stands unless it has an excuse."""
+
+    violation: Violation
+    grounds: Silence | Exit
+    excuse: Excuse | None = None
+    """An excuse that only the rule itself can know, such as that a lock may be refused."""
+
+
 Objection: TypeAlias = Violation | Doubt
-
-
-def unless(excuse: Excuse | None, violation: Violation) -> Objection:
-    """Return `violation`, or if there is an `excuse`, a `Doubt` that only makes the run UNKNOWN."""
-    if excuse is None:
-        return violation
-    return Doubt(excuse.cause, f"{violation.summary} This is not counted as a violation: {excuse.why}.")
+Finding: TypeAlias = Charge | Objection
+"""What a rule returns, before any excuse is applied."""
 
 
 def seconds(nanoseconds: int) -> str:

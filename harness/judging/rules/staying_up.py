@@ -19,10 +19,10 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from ...verdict import Cause
-from .excuses import excuse_for_crash_loop, harm_behind_exit, starvation
+from .excuses import harm_behind_exit, starvation
 from .exits import crash, never_came_up, never_worked
 from .facts import Facts, Span
-from .objections import Doubt, Excuse, Objection, seconds, unless
+from .objections import Charge, Doubt, Excuse, Exit, Finding, seconds
 from .thresholds import (
     MAX_STAY_UP,
     MIN_EXITS_OF_A_LOOP,
@@ -42,7 +42,7 @@ def stay_up_time(facts: Facts) -> int:
     return min(max(facts.recovery, SETTLE), MAX_STAY_UP)
 
 
-def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
+def judge_staying_up(facts: Facts, at_least: int) -> list[Finding]:
     """Return a violation for each server in a crash loop, and a doubt for each that may still be in one.
 
     A server must have been up for `at_least` nanoseconds, and for longer if it has recently exited.
@@ -55,7 +55,7 @@ def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
     return [objection for objection in found if objection is not None]
 
 
-def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> Objection | None:
+def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> Finding | None:
     """Judge whether a server stays up after the faults, and return None if it does.
 
     A crash loop is a violation. If the current process is too young to tell, the result is a doubt that more
@@ -164,11 +164,10 @@ def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, incarnation: Incarna
     return requests >= MIN_SHARE_OF_FIRST_INCARNATION * len(requests_during(*first))
 
 
-def _object_to_crash_loop(facts: Facts, node: NodeRecord, last: IncarnationRecord, exits: str) -> Objection:
+def _object_to_crash_loop(facts: Facts, node: NodeRecord, last: IncarnationRecord, exits: str) -> Finding:
     if never_worked(facts, node, last) and not starvation(facts):
         return never_came_up(node, last, f"it {exits}")
     violation = crash(node.name, last.status, last.log, last.end, f"is in a crash loop: it {exits}")
-    excuse = excuse_for_crash_loop(facts, node.name, last.started)
-    if harm := harm_behind_exit(facts, node, last):
-        excuse = Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}")
-    return unless(excuse, violation)
+    harm = harm_behind_exit(facts, node, last)
+    excuse = Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}") if harm else None
+    return Charge(violation, Exit(node.name, last.started, last.end, is_loop=True), excuse)

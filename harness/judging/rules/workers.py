@@ -18,8 +18,7 @@ from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed
 
 from ...verdict import Cause
-from .excuses import excuse_for_silence
-from .objections import Doubt, Objection, seconds, unless
+from .objections import Charge, Doubt, Finding, Silence, seconds
 from .thresholds import MIN_JOBS_OF_OTHERS
 
 if TYPE_CHECKING:
@@ -36,7 +35,7 @@ def idle_workers(facts: Facts, since: int) -> list[str]:
     return sorted(at_first - working)
 
 
-def judge_workers(facts: Facts) -> list[Objection]:
+def judge_workers(facts: Facts) -> list[Finding]:
     """Return a violation or a doubt if some workers finished no job during the run's last wait for jobs."""
     if facts.ending.healed is None or facts.ending.final is None:
         return []
@@ -56,4 +55,4 @@ def judge_workers(facts: Facts) -> list[Objection]:
     if not had_a_turn or facts.now - max(since, facts.horizon) < facts.job_timeout:
         return [Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little evidence to call it a violation.")]
     violation = Violation("IDLE", summary, {"nodes": idle, "time": last})
-    return [unless(excuse_for_silence(facts, last, idle), violation)]
+    return [Charge(violation, Silence(last, facts.now, idle))]
