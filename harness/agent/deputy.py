@@ -29,11 +29,10 @@ def in_this_namespace(work: Callable[[Argument], Result]) -> Callable[[Argument]
 
     def ask(argument: Argument) -> Result:
         ours.send(argument)
-        answer: Result | OSError
         try:
-            answer = ours.recv()
+            answer: Result | OSError = ours.recv()
         except EOFError:
-            answer = OSError("The process that runs sudo has ended.")
+            raise OSError("The process that runs sudo has ended.") from None
         if isinstance(answer, OSError):
             raise answer
         return answer

@@ -6,11 +6,14 @@ sees what share of a core it gets. A node that was ready to work would have got 
 
 from __future__ import annotations
 
+import os
 import re
 import time
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
+
+from . import process_tree
 
 SPIN_SECONDS = 0.05
 
@@ -21,6 +24,10 @@ class Load(NamedTuple):
     share_of_core: float
     memory_pressure: float
     disk_pressure: float
+    ready_threads: int = 0
+    """How many threads of the machine wanted a core."""
+    own_threads: int = 0
+    """How many of them belonged to processes that the caller has started."""
 
 
 def measure_load() -> Load:
@@ -28,7 +35,16 @@ def measure_load() -> Load:
     worked = time.thread_time()
     while (passed := time.monotonic() - began) < SPIN_SECONDS:
         pass
-    return Load((time.thread_time() - worked) / passed, _pressure("memory"), _pressure("io"))
+    share = (time.thread_time() - worked) / passed
+    return Load(
+        share, _pressure("memory"), _pressure("io"), _ready_threads(), process_tree.ready_threads(os.getpid())
+    )
+
+
+def _ready_threads() -> int:
+    with suppress(OSError):
+        return int(Path("/proc/loadavg").read_bytes().split()[3].partition(b"/")[0])
+    return 0
 
 
 def _pressure(resource: str) -> float:

@@ -64,6 +64,15 @@ def descendants(root: int) -> list[int]:
     return found
 
 
+def ready_threads(root: int) -> int:
+    """Return how many threads of a process's descendants run, or wait for a core."""
+    ready = 0
+    for pid in descendants(root):
+        with suppress(OSError):  # it has ended
+            ready += sum(_stat(task)[:1] == ["R"] for task in Path(f"/proc/{pid}/task").iterdir())
+    return ready
+
+
 def parent_of(pid: int) -> int | None:
     """Return the parent of a process, or None if that is gone."""
     fields = _stat(Path(f"/proc/{pid}"))

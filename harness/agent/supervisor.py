@@ -10,13 +10,15 @@ It reads commands as JSON lines from its standard input and writes events to its
     {"do": {ticket, action, fields...}} -> {"done": {ticket, outcome, error}}
     {"probe": {id, source, dest}}       -> {"probed": {node, id, src}} from the agent where it arrives
     {"tap": {fields...}}                answers {"tapped": {fields...}} (`network/tap.py`)
+    {"ping": true}                      -> {"pong": true}
     {"close": true}                     nodes are asked to stop, then killed
     end of file                         the controller is gone: everything is killed at once
 
 and without being asked: {"started": {node, pid}}, {"up": {node, pid, client}}, {"down": {node}},
 {"ended": {node, fields of `backends.incarnations.IncarnationRecord`}}, {"noted": {node, kind, fields}},
 {"triggered": {node, trigger, effect}}, {"points": {node, seen}},
-{"program": {node, path, image, version}}, {"outside": {node, files, ports}}, {"aborted": {sentence, log}}.
+{"program": {node, path, image, version}}, {"outside": {node, files, ports}},
+{"short": {node, resource, what, within}}, {"aborted": {sentence, log}}.
 
 An incarnation is one process of a node. The main loop waits for commands, for the nodes' messages and for
 timers, and reaps children. When a process ends, `_handle_state_change` tells a kill that was ordered from an
@@ -47,6 +49,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
+from . import shortages
 from .actions import Actions
 from .children import Children
 from .event_loop import CHILD_POLL_INTERVAL_NS, Loop, changed_children
@@ -55,7 +58,7 @@ from .json_pipe import JsonPipe
 from .lacking import LackError
 from .launch import LaunchError, Site
 from .log_times import LogTimes
-from .node_process import Incarnation, NodeProcess, killed
+from .node_process import HERE, Incarnation, NodeProcess, killed
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -96,6 +99,8 @@ class Supervisor:
         self._actions = Actions(self)
         self._children: Children | None = None
         self._log_times: LogTimes | None = None
+        self._fillers: dict[str, str] = {}
+        """By each node whose disk is full, a clause on its own share of that."""
         self._looked_at: set[str] = set()
         self._opened = False
         self._closing = False
@@ -132,6 +137,8 @@ class Supervisor:
             self._actions.begin(message["do"])
         elif "probe" in message:
             self.nodes[message["probe"].pop("source")].tell(message)
+        elif "ping" in message:
+            self.pipe.write({"pong": True})
         elif "tap" in message:
             self.links.answer_tap(message["tap"])
         elif "open" in message:
@@ -161,6 +168,30 @@ class Supervisor:
                 node.devices.disk.listen(self.loop.selector, partial(self._handle_disk_event, node))
             if not node.launch.get("after"):
                 self.start(node)
+        self.loop.after(shortages.LOOK_SECONDS, self._watch_host)
+
+    def _watch_host(self) -> None:
+        for node in self.nodes.values():
+            self._report_shortages(node)
+        self.loop.after(shortages.LOOK_SECONDS, self._watch_host)
+
+    def _report_shortages(self, node: NodeProcess, log: str = "") -> None:
+        """Tell the controller what a node's host lacks. `log` has the node's last words, if it has exited."""
+        folder = Path(node.launch["folder"]).parent if "folder" in node.launch else node.directory
+        lacking = {}
+        if shortages.is_disk_full(folder, "" if node.devices.had_bad_disk else log):
+            if node.name not in self._fillers:
+                self._fillers[node.name] = shortages.who_filled_it(
+                    node.name, folder, node.devices.real_folder
+                )
+            lacking["disk"] = f"the real disk {HERE} was full{self._fillers[node.name]}"
+        else:
+            self._fillers.pop(node.name, None)
+        if shortages.is_memory_gone():
+            lacking["memory"] = f"no memory was left {HERE}, which a leak of the system can cause too"
+        for lack, what in lacking.items():
+            report = {"node": node.name, "resource": lack, "what": what, "within": shortages.LOOK_SECONDS}
+            self.pipe.write({"short": report})
 
     def _refuse(self, message: dict[str, Any]) -> None:
         self._refused = True
@@ -325,6 +356,7 @@ class Supervisor:
             self._actions.died(node, incarnation)
             return
         how, log, error = node.account_of(incarnation, status)
+        self._report_shortages(node, log)
         restarts = self._apply_restart_policy(node, incarnation, status)
         self._report_exit(
             node, how, log, error, restarts=restarts, obeyed=status == 0, overdue=incarnation.is_overdue

@@ -116,6 +116,10 @@ class Clients(ABC):
         """Inspect a message from a host's agent, and return True if the cluster need not handle it too."""
         return False
 
+    def pinged(self) -> Mapping[str, Callable[[dict[str, Any]], None]]:
+        """Return how to write to each process of the clients, by its name in a sentence (`troubles.py`)."""
+        return {}
+
     def exited(self, node: str) -> None:  # noqa: B027  for subclasses
         """Learn that a node has ended by itself, and stays down."""
 

@@ -44,7 +44,8 @@ def outage_context(judgement: Judgement, *, interrupted: bool) -> dict[str, Any]
     facts = judgement.facts
     ending = facts.ending
     context: dict[str, Any] = {}
-    if busy := ending.starved or ending.busy:
+    slowing = (trouble.what for trouble in ending.all_troubles(facts.now) if trouble.kind != "shortage")
+    if busy := next(slowing, ending.busy):
         context["busy"] = busy
     if has_outage(judgement, interrupted=interrupted):
         context["outage"] = {"during": faults_with_an_outage(judgement)}

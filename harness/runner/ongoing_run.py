@@ -97,7 +97,7 @@ class OngoingRun:
         self.ending = replace(self.ending, **fields)
 
     def ending_so_far(self) -> Ending:
-        return replace(self.ending, starved=self.machine.starvation())
+        return replace(self.ending, troubles=self.machine.troubles())
 
     def facts(self) -> Facts:
         """Return everything by which the run so far can be judged: its operations, faults and processes."""

@@ -7,7 +7,7 @@ turn. There are two measurements, and each returns a sentence as its reason, or 
                  here and on each host. `forget` begins it anew.
     Holdups      over the whole run: the controller's longest stall, and how long it waited for a core
 
-A run uses both through `RealMachine`.
+A run uses both through `RealMachine`, which also has the troubles that the backend has noticed.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Protocol, runtime_checkable
 from splitbrain.systems.contract import SECOND
 
 from ..agent.load import Load, measure_load
+from ..backends.troubles import Trouble
 from ..judging.rules.thresholds import (
     BUSY_SHARE_WAITING,
     MAX_PRESSURE_PERCENT,
@@ -31,6 +32,7 @@ from ..judging.rules.thresholds import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from ..backends.troubles import Troubles
     from .loop import EventLoop
 
 INTERVAL = SECOND
@@ -51,14 +53,14 @@ class Machine:
     """
 
     def forget(self) -> None:
-        """Discard the samples so far, so that past overload can't excuse a later outage."""
+        """End the span that the samples so far are about, so that they can't excuse a later outage."""
 
     def measure(self, now: int) -> None:
         """Sample the machines' load, unless the last sample is very recent."""
 
-    def starvation(self) -> str:
-        """Return a description of how a machine was overloaded since the last call of `forget`, or ""."""
-        return ""
+    def troubles(self) -> tuple[Trouble, ...]:
+        """Return all that has been wrong with the rig so far."""
+        return ()
 
     def load(self) -> str:
         """Return a description of how a busy machine delayed splitbrain itself during the run, or ""."""
@@ -71,12 +73,19 @@ class RealMachine(Machine):
     `phases` supplies the longest time for which the controller's event loop did not run.
     """
 
-    def __init__(self, loop: EventLoop) -> None:
+    def __init__(self, loop: EventLoop, of_cluster: Troubles) -> None:
+        self._of_cluster = of_cluster
         self._loop = loop
         self._holdups = Holdups()
-        self.forget()
+        self._overloads: list[Trouble] = []
+        self._begin_span()
 
     def forget(self) -> None:
+        self._overloads += self._overload()
+        self._begin_span()
+
+    def _begin_span(self) -> None:
+        self._since = self._loop.backend.now()
         self._starvation = Starvation()
         self._starvation.include_hosts(self._loop.backend)
         self._holdups.add_stall(self._loop.longest_stall)
@@ -86,8 +95,16 @@ class RealMachine(Machine):
         # Samples go by real time, so leave out the idle time that the run has skipped.
         self._starvation.measure(now - self._loop.interpreter.skipped)
 
-    def starvation(self) -> str:
-        return self._starvation.reason(self._loop.longest_stall)
+    def troubles(self) -> tuple[Trouble, ...]:
+        return (*self._of_cluster.so_far(), *self._overloads, *self._overload())
+
+    def _overload(self) -> list[Trouble]:
+        what = self._starvation.reason(self._loop.longest_stall)
+        return (
+            [Trouble(kind="overload", start=self._since, end=self._loop.backend.now(), what=what)]
+            if what
+            else []
+        )
 
     def load(self) -> str:
         self._holdups.add_stall(self._loop.longest_stall)
@@ -138,12 +155,12 @@ class Starvation:
         if self._own_loads:
             shortage = _shortage(self._own_loads) or self._holdups.reason(STARVED_SHARE_WAITING)
             if shortage:
-                return shortage
+                return shortage + _own_part(self._own_loads)
         for host, loads in self._host_loads.items():
             if self._host_stalls[host] > MAX_STALL:
                 return f"the host {host} did not answer for {self._host_stalls[host] / SECOND:.0f} s"
             if shortage := _shortage(loads):
-                return f"on the host {host}, {shortage}"
+                return f"on the host {host}, {shortage}{_own_part(loads)}"
         return ""
 
 
@@ -187,6 +204,16 @@ def _scheduled() -> tuple[int, int]:
 
 def _describe_stall(nanoseconds: int) -> str:
     return f"splitbrain itself did not run for {nanoseconds / SECOND:.0f} s"
+
+
+def _own_part(loads: Sequence[Load]) -> str:
+    """Return a clause that says so if the run's own processes made most of a machine's load, or else ""."""
+    own = median(load.own_threads for load in loads)
+    ready = median(load.ready_threads for load in loads)
+    if 2 * own <= ready:
+        return ""
+    share = f"{own:.0f} of the {max(own, ready):.0f} busy threads"
+    return f"; the system may have caused that itself, since the run had {share}"
 
 
 def _shortage(loads: Sequence[Load]) -> str:

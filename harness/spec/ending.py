@@ -6,6 +6,7 @@ from typing import TypedDict
 
 from msgspec import Struct
 
+from ..backends.troubles import Trouble
 from ..support.typed_json import Count
 
 
@@ -24,11 +25,13 @@ class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     stuck: bool = False
     """Whether the run gave up waiting for the system to serve again."""
     starved: str = ""
-    """A description of how a machine was overloaded while the run waited for the system, or ""."""
+    """An overload that counts for the whole run, as a clause. Releases up to 0.15.0 recorded no other."""
+    troubles: tuple[Trouble, ...] = ()
+    """What was wrong with the rig, and when."""
     busy: str = ""
     """A description of how this machine was too busy over the whole run, or "".
 
-    Unlike `starved`, it excuses no violation, but it may explain a failed sanity check.
+    Unlike `troubles`, it excuses no violation, but it may explain a failed sanity check.
     """
     final: int | None = None
     """When the final operations began."""
@@ -43,6 +46,11 @@ class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The kinds of planned faults that never had their turn."""
     usual_nodes: tuple[str, ...] = ()
     """Obsolete, kept to read old records: the nodes that served before the first fault."""
+
+    def all_troubles(self, now: int) -> tuple[Trouble, ...]:
+        """Return `troubles` and `starved` alike, for a run that has lasted until `now`."""
+        whole_run = [Trouble(kind="overload", start=0, end=now, what=self.starved)] if self.starved else []
+        return (*self.troubles, *whole_run)
 
 
 class EndingFields(TypedDict, total=False):

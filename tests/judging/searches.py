@@ -177,6 +177,8 @@ class Machine:
     def install(self, patch):
         patch.setattr(search, "monotonic", lambda: self.now)
         patch.setattr(search, "sleep", self.sleep)
+        # Runs come in turn, so that they repeat, but this machine has room for a control.
+        patch.setattr(search.RealSearch, "_may_have_control", True)
         patch.setattr(follow_up, "judge_and_keep", self.judge_again)
         methods = {
             "__init__": lambda process, *arguments, **_: self.start(process, *arguments),

@@ -67,9 +67,7 @@ class CountedError(BaseException):
     """Ends a command before it starts any process."""
 
 
-@pytest.mark.parametrize(
-    "command", ["explore kv --no-determinism-check", "campaign night.toml", "check histories"]
-)
+@pytest.mark.parametrize("command", ["explore kv", "campaign night.toml", "check histories"])
 @pytest.mark.parametrize(
     ("more", "megabytes", "files", "expected"),
     [("", 1e6, {}, 128), ("--jobs 3", 1e6, {}, 3), ("", 4000, {}, 30), ("", 1e6, QUOTAS["version 2"], 2)],
@@ -100,7 +98,7 @@ def test_the_clusters_on_128_cores(pretend, monkeypatch, command, megabytes, fil
     def count_clusters(_capacity, _jobs, _pace, limit):
         raise CountedError(limit)
 
-    night = 'hours = 1\n[[tests]]\nsystem = "kv"\non = "local"'
+    night = 'hours = 1\n[[tests]]\nsystem = "kv"\non = "local"\n[[canary]]\nsystem = "kv"\nbug = "ack-before-sync"\non = "sim"'
     pretend(128, megabytes, {**files, "night.toml": night})
     monkeypatch.setattr(runs.Capacity, "__init__", count_clusters)
     with pytest.raises(CountedError, match=f"^{expected}$"):

@@ -129,7 +129,8 @@ class Door:
         for host, declared in sorted(peers):
             # Peers admit this host's address. Their servers are likely to have the same further ports as
             # ours.
-            ports = (self._ports.lasting - self._probe_ports) | {("tcp", declared)}
+            ports: set[Port] = self._ports.lasting - self._probe_ports
+            ports.add(("tcp", declared))
             for address in self._usable((host, *site.aliases.get(host, ()))):
                 spared = {
                     (protocol, port) for protocol, port, at in site.services[host] if at in ("", address)

@@ -4,21 +4,17 @@
 unknown. It asks these functions. Each returns the first reason that applies, or None if the system is to
 blame.
 
+    excuse_of_the_rig       did a trouble of the machines, or of splitbrain's own processes, cause it?
     harm_behind_exit        a process stopped: had a fault harmed its node?
     excuse_for_errors       requests failed: was that the doing of the adapter (the user's client code) or of
                             the harness, or were they rightful aborts?
-    excuse_for_silence      nodes don't serve: was the machine starved, is a fault still on, did a node stay
-                            down, had a fault harmed one, or had the leader no client?
-    excuse_for_crash_loop   a node keeps exiting: much the same questions as for silence
+    excuse_for_silence      nodes don't serve: is a fault still on, did a node stay down, had a fault
+                            harmed one, or had the leader no client?
 
 A harm is what a fault did to a node's disk or membership. A node may stop, or refuse to serve, when its disk
 is full, failing or damaged, or when it was removed from its cluster. Once the node has served again, it has
 accepted what it found, and a later failure is its own. `hidden_damage` is the exception, for a process that
 may read a damaged file only later.
-
-A starved machine is a test machine that was overloaded. That explains only that something is slow. It does
-not explain that nodes refuse at once, that one is silent while the others serve, or that a cluster is silent
-while another one beside it serves.
 
 An incarnation is one process of a node. A server is an unmodified program, unlike a node that is written for
 splitbrain. Times are nanoseconds since the run began.
@@ -45,6 +41,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from ...backends.incarnations import IncarnationRecord, NodeRecord
+    from ...backends.troubles import Trouble
     from .facts import Facts
 
 
@@ -84,7 +81,7 @@ def apply_excuses(facts: Facts, findings: Iterable[Finding]) -> list[Objection]:
 
 
 def _decide(facts: Facts, charge: Charge) -> Objection:
-    excuse = _excuse_for(facts, charge.grounds) or charge.excuse
+    excuse = excuse_of_the_rig(facts, charge.grounds) or _excuse_for(facts, charge.grounds) or charge.excuse
     if excuse is None:
         return charge.violation
     return Doubt(
@@ -94,7 +91,7 @@ def _decide(facts: Facts, charge: Charge) -> Objection:
 
 def _excuse_for(facts: Facts, grounds: Silence | Exit) -> Excuse | None:
     if isinstance(grounds, Exit):
-        return excuse_for_crash_loop(facts, grounds.node, grounds.started) if grounds.is_loop else None
+        return _excuse_other_than_starvation(facts, grounds.started, ()) if grounds.is_loop else None
     return excuse_for_errors(facts, grounds.refusals) or excuse_for_silence(
         facts, grounds.last_worked, grounds.nodes, grounds.refusals
     )
@@ -236,11 +233,40 @@ def excuse_for_errors(facts: Facts, refusals: Sequence[Attempt]) -> Excuse | Non
     return None
 
 
-def starvation(facts: Facts) -> Excuse | None:
-    """Return an excuse for anything that was late if the test machine was overloaded, and otherwise None."""
-    if facts.ending.starved:
-        return Excuse(Cause.BUSY_MACHINE, f"the test machine was overloaded ({facts.ending.starved})")
+def excuse_of_the_rig(facts: Facts, grounds: Silence | Exit) -> Excuse | None:
+    """Return an excuse if a trouble of the rig may have caused a silence or an exit, and otherwise None.
+
+    A wrong answer has no such excuse. Otherwise the trouble must overlap the silence, or the process's life:
+
+        shortage    explains an exit on that host, and any silence
+        stall       explains a silence, unless clients were refused for a whole liveness timeout after it
+        overload    does the same, but only if all was just slow. It does not explain that nodes refuse at
+                    once, that one is silent while the others serve, or that another cluster beside it serves.
+
+    A node that keeps exiting may be waiting for its peers, so that counts as a silence unless they serve.
+    """
+    for trouble in facts.ending.all_troubles(facts.now):
+        if not _explains(facts, trouble, grounds):
+            continue
+        if trouble.kind == "overload":
+            return Excuse(Cause.BUSY_MACHINE, f"the test machine was overloaded ({trouble.what})")
+        return Excuse(Cause.BUSY_MACHINE if trouble.kind == "stall" else Cause.HARNESS_ERROR, trouble.what)
     return None
+
+
+def _explains(facts: Facts, trouble: Trouble, grounds: Silence | Exit) -> bool:
+    if isinstance(grounds, Exit):
+        overlaps = trouble.start <= grounds.ended + SETTLE and grounds.started <= trouble.end + SETTLE
+        if trouble.kind == "shortage":
+            return overlaps and grounds.node in trouble.nodes
+        return overlaps and grounds.is_loop and not _do_peers_serve(facts, grounds.node)
+    if trouble.start > grounds.until or trouble.end < grounds.last_worked:
+        return False
+    if trouble.kind == "shortage":
+        return True
+    if grounds.refusals and grounds.until - trouble.end > facts.liveness_timeout:
+        return False
+    return trouble.kind == "stall" or _may_be_slowness(facts, grounds.refusals)
 
 
 def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
@@ -318,14 +344,12 @@ def _may_be_recovering(facts: Facts, nodes: Collection[str], time: int) -> bool:
 def excuse_for_silence(
     facts: Facts, last_worked: int, nodes: Collection[str] = (), refusals: Sequence[Attempt] = ()
 ) -> Excuse | None:
-    """Return a reason why an outage may not be the system's fault, such as an overloaded machine, or None.
+    """Return a reason why an outage may not be the system's fault, such as a fault that is still on, or None.
 
     `last_worked` is the time of the last success. `nodes` are the nodes that fail while others serve, and is
     empty if the whole system fails. A node may stop on a bad disk, so it may also refuse requests on one.
     `refusals` are the failed operations, if clients saw the outage.
     """
-    if (excuse := starvation(facts)) and _may_be_slowness(facts, refusals):
-        return excuse
     if refusals and (excuse := unasked_leader(facts)):
         return excuse
     return _excuse_other_than_starvation(facts, last_worked, nodes)
@@ -339,19 +363,14 @@ def unasked_leader(facts: Facts) -> Excuse | None:
     return None
 
 
-def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | None:
-    """Return a reason why a node's repeated exits may not be the system's fault, or None.
-
-    An overloaded test machine doesn't count as a reason while the other nodes on it are serving.
-    """
+def _do_peers_serve(facts: Facts, node: str) -> bool:
+    """Return whether the other nodes on a node's machine are up and serve."""
     attempts = [
         attempt for attempt in facts.attempts.all.within(facts.horizon, facts.now) if attempt.node != node
     ]
     are_peers_up = not any(_has_not_come_up(peer) for name, peer in facts.nodes.items() if name != node)
     do_peers_serve = 2 * sum(attempt.served for attempt in attempts) > len(attempts)
-    if are_peers_up and do_peers_serve and not facts.has_hosts:
-        return _excuse_other_than_starvation(facts, started, ())
-    return excuse_for_silence(facts, started)
+    return are_peers_up and do_peers_serve and not facts.has_hosts
 
 
 def _excuse_other_than_starvation(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:

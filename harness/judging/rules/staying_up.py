@@ -19,7 +19,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from ...verdict import Cause
-from .excuses import harm_behind_exit, starvation
+from .excuses import excuse_of_the_rig, harm_behind_exit
 from .exits import crash, never_came_up, never_worked
 from .facts import Facts, Span
 from .objections import Charge, Doubt, Excuse, Exit, Finding, seconds
@@ -165,9 +165,10 @@ def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, incarnation: Incarna
 
 
 def _object_to_crash_loop(facts: Facts, node: NodeRecord, last: IncarnationRecord, exits: str) -> Finding:
-    if never_worked(facts, node, last) and not starvation(facts):
+    grounds = Exit(node.name, last.started, last.end, is_loop=True)
+    if never_worked(facts, node, last) and not excuse_of_the_rig(facts, grounds):
         return never_came_up(node, last, f"it {exits}")
     violation = crash(node.name, last.status, last.log, last.end, f"is in a crash loop: it {exits}")
     harm = harm_behind_exit(facts, node, last)
     excuse = Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}") if harm else None
-    return Charge(violation, Exit(node.name, last.started, last.end, is_loop=True), excuse)
+    return Charge(violation, grounds, excuse)

@@ -37,6 +37,8 @@ from .scratch import SET_ASIDE, what_is_left
 if TYPE_CHECKING:
     from collections.abc import Collection
 
+    from ...backends.incarnations import NodeRecord
+
 TAKEN_PORT = re.compile(r"address (already )?in use|EADDRINUSE|AddrInUse", re.IGNORECASE)
 NAMED = 3
 """How many of the shared files or ports a sentence names."""
@@ -53,7 +55,7 @@ class Ended(NamedTuple):
     @property
     def crashes(self) -> list[tuple[str, str]]:
         """The exit status and the log of each crash."""
-        crashes = (found for found in self.verdict.violations_as_json() if found["kind"] == "CRASH")
+        crashes = (found.evidence for found in self.verdict.found if found.kind == "CRASH")
         return [(str(found.get("status", "")), str(found.get("log", ""))) for found in crashes]
 
     @property
@@ -80,7 +82,7 @@ class Neighbours:
 
     def ended(self, store: Path, verdict: StoredVerdict) -> Ended:
         """Take note of a run that has ended."""
-        nodes = ()
+        nodes: tuple[NodeRecord, ...] = ()
         with suppress(UsageError):  # it was killed
             outcome = stored_record(RunDirectory(Path(verdict.run))).outcome if verdict.run else None
             nodes = outcome.nodes if outcome else ()

@@ -27,8 +27,9 @@ from msgspec import structs
 from splitbrain.checkers.values import listed
 
 from ...judging.rules.attempts import Track, commonest_errors
+from ...judging.rules.excuses import excuse_of_the_rig
 from ...judging.rules.facts import Span
-from ...judging.rules.objections import Doubt
+from ...judging.rules.objections import Doubt, Silence
 from ...judging.rules.shares import Share, chance_of_rise
 from ...judging.rules.thresholds import (
     ANSWERS_BESIDE_A_HANG,
@@ -282,7 +283,7 @@ def _may_be_ours(facts: Facts, node: str, wait: Span) -> bool:
 
     It may be if the machine was overloaded, and too few answers came from other endpoints during the wait.
     """
-    if not facts.ending.starved:
+    if not excuse_of_the_rig(facts, Silence(wait.start, wait.end)):
         return False
     meanwhile = facts.attempts.all.within(wait.start, wait.end - MIN_WINDOW)  # not those that woke with it
     return sum(other.node != node for other in meanwhile) < ANSWERS_BESIDE_A_HANG

@@ -8,8 +8,8 @@ from splitbrain.search.real.neighbours import Ended, Neighbours
 from tests.fixtures.results import stored
 from tests.servers.test_runs import splitbrain, variant
 
-EXIT = {"kind": "CRASH", "summary": "n1 exited.", "status": "exit status 1", "log": ""}
-SEGFAULT = {**EXIT, "status": "signal 11 (SIGSEGV)"}
+EXIT = {"kind": "CRASH", "summary": "n1 exited.", "evidence": {"status": "exit status 1", "log": ""}}
+SEGFAULT = {**EXIT, "evidence": {"status": "signal 11 (SIGSEGV)", "log": ""}}
 LOST = {"kind": "LIN", "summary": "A write was lost."}
 
 
