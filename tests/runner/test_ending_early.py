@@ -135,3 +135,13 @@ def test_a_search_ends_in_order_at_sighup_although_its_parent_ignored_sigchld(tm
         found = json.loads(process.communicate(timeout=120)[0])
     assert (process.returncode, found["interrupted"], found["runs"] > 0) == (2, True, True)
     assert not any(tmp_path.glob("store/.explore-*"))
+
+
+def test_a_night_ends_in_time_although_a_run_is_stopped(tmp_path, wait_until):
+    (tmp_path / "night.toml").write_text('hours = 0.006\n[[tests]]\nsystem = "kv"\non = "local"')
+    command = [sys.executable, "-m", "splitbrain", "campaign", "night.toml", "--jobs=1"]
+    with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, text=True) as process:
+        wait_until(lambda: has_lines(tmp_path, 0))
+        os.kill(child_of(process, "splitbrain"), signal.SIGSTOP)
+        output, _ = process.communicate(timeout=150)  # the run's own limit is over 300 s
+    assert process.returncode == 2, output

@@ -6,6 +6,7 @@ import signal
 import pytest
 
 from splitbrain.analysis import batch
+from splitbrain.campaign import plan
 from splitbrain.main import main
 from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.real import runs
@@ -98,8 +99,9 @@ def test_the_clusters_on_128_cores(pretend, monkeypatch, command, megabytes, fil
     def count_clusters(_capacity, _jobs, _pace, limit):
         raise CountedError(limit)
 
-    night = 'hours = 1\n[[tests]]\nsystem = "kv"\non = "local"\n[[canary]]\nsystem = "kv"\nbug = "ack-before-sync"\non = "sim"'
+    night = 'hours = 1\n[[tests]]\nsystem = "kv"\non = "local"'
     pretend(128, megabytes, {**files, "night.toml": night})
+    monkeypatch.setattr(plan.Test, "is_searched", True)  # also the canary, which comes first
     monkeypatch.setattr(runs.Capacity, "__init__", count_clusters)
     with pytest.raises(CountedError, match=f"^{expected}$"):
         main(command.split())

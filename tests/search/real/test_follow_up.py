@@ -61,7 +61,7 @@ def test_an_urgent_run_needs_only_some_of_another_core(monkeypatch, cores, idle,
         monkeypatch.setattr(runs, name, partial(machine.get, name))
     urgent = runs.Capacity(None)
     usual = runs.Capacity(None)
-    machine.update(monotonic=2, _idle_seconds=2 * idle)
+    machine.update(monotonic=2, idle_seconds=2 * idle)
     assert urgent.has_room(cores, ended=0, is_urgent=True) is has_room
     assert not usual.has_room(cores, ended=0)
 
@@ -82,7 +82,7 @@ def test_there_are_no_more_clusters_than_cores_until_a_run_has_ended(monkeypatch
     for name in machine:
         monkeypatch.setattr(runs, name, partial(machine.get, name))
     capacity = runs.Capacity(None)
-    machine.update(monotonic=2, _idle_seconds=4)
+    machine.update(monotonic=2, idle_seconds=4)
     assert capacity.has_room(2, ended=ended) is has_room
 
 

@@ -1,6 +1,8 @@
 """What one cluster does to another convicts nobody, and a rare bug doesn't hide behind that."""
 
 import json
+import socket
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -54,3 +56,19 @@ def test_a_server_with_a_fixed_file_is_searched_one_cluster_at_a_time(tmp_path):
     assert (found["runs"], found["violations"]) == (3, [])
     assert "never-came-up" not in json.dumps(found["undecided"])
     assert any(f"seem to share {tmp_path}/n1.lock" in remark for remark in found["remarks"])
+
+
+@pytest.mark.cluster
+@pytest.mark.slow
+def test_another_program_s_listener_is_not_taken_for_a_node(tmp_path, wait_until):
+    body = """def start(self, node):
+        told = f"echo {node.address} {node.port} >{Path(__file__).with_name('address')}"
+        return ["sh", "-c", f"{told}; exec sleep 60"]"""
+    words = ("run", variant(tmp_path, body), "--on=local", "--nodes=1", "--faults=none")
+    told = tmp_path / "address"
+    with ThreadPoolExecutor() as thread:
+        run = thread.submit(splitbrain, *words, folder=tmp_path)
+        wait_until(lambda: told.exists() and told.read_text().endswith("\n"))
+        address, port = told.read_text().split()
+        with socket.create_server((address, int(port))):
+            assert f"another program already listens on {address}:{port}" in run.result().stderr
