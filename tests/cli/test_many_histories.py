@@ -12,7 +12,7 @@ import splitbrain
 from splitbrain.analysis import batch
 from splitbrain.errors import UsageError
 from splitbrain.main import main
-from splitbrain.support import workers
+from splitbrain.support import resources
 from splitbrain.verdict import Verdict
 
 
@@ -109,7 +109,7 @@ def test_a_worker_that_is_ended_costs_the_verdict_of_one_file(tmp_path, monkeypa
 
     monkeypatch.setattr(batch, "check_source", check)
     monkeypatch.setattr(batch, "PARALLEL_MIN_BYTES", 0)
-    monkeypatch.setattr(workers, "cores", lambda: 2)
+    monkeypatch.setattr(resources, "cores", lambda: 2)
     paths = [str(tmp_path / str(number)) for number in range(30)]
     verdicts = list(splitbrain.check_all(paths))
     assert [each.file for each in verdicts] == paths
@@ -123,7 +123,7 @@ def test_small_files_are_shared_once_they_have_taken_long(tmp_path, monkeypatch)
         batch, "check_source", lambda path, *_: Verdict(valid=True, reason=str(os.getpid()), file=str(path))
     )
     monkeypatch.setattr(batch, "monotonic", itertools.count(step=0.4 * batch.SERIAL_SECONDS).__next__)
-    monkeypatch.setattr(workers, "cores", lambda: 2)
+    monkeypatch.setattr(resources, "cores", lambda: 2)
     paths = [str(tmp_path / str(number)) for number in range(8)]
     verdicts = list(splitbrain.check_all(paths))
     assert [each.file for each in verdicts] == paths

@@ -246,11 +246,12 @@ def excuse_of_the_rig(facts: Facts, grounds: Silence | Exit) -> Excuse | None:
     A node that keeps exiting may be waiting for its peers, so that counts as a silence unless they serve.
     """
     for trouble in facts.ending.all_troubles(facts.now):
-        if not _explains(facts, trouble, grounds):
-            continue
-        if trouble.kind == "overload":
-            return Excuse(Cause.BUSY_MACHINE, f"the test machine was overloaded ({trouble.what})")
-        return Excuse(Cause.BUSY_MACHINE if trouble.kind == "stall" else Cause.HARNESS_ERROR, trouble.what)
+        if _explains(facts, trouble, grounds):
+            cause = Cause.HARNESS_ERROR if trouble.kind == "shortage" else Cause.BUSY_MACHINE
+            is_overload = trouble.kind == "overload"
+            return Excuse(
+                cause, f"the test machine was overloaded ({trouble.what})" if is_overload else trouble.what
+            )
     return None
 
 
