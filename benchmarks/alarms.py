@@ -23,7 +23,7 @@ from machine import machine, peak_memory_mb
 from one_core import search, side_by_side
 from saved_results import keep, read
 from splitbrain.plugins import registry
-from splitbrain.support.workers import cores
+from splitbrain.support.resources import cores
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
