@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 KIND = "CONV"
 
 CONVERGENCE_NS = 3 * SECOND
-"""How long replicas may take to agree once nothing changes any more."""
+"""The least time that replicas get to agree. The workload waits for a longer `recovery` too."""
 
 
 class Convergence(Property):

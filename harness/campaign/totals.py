@@ -18,6 +18,7 @@ from ..plugins import registry
 from ..report.campaign_summary import CountedTest
 from ..report.text import plural
 from ..search.extent import too_few
+from ..search.real.essentials import lacking_essentials
 from ..search.tally import SearchResult
 from ..search.task import Task
 from ..search.verdict import conclude_search
@@ -142,8 +143,10 @@ class TestCounts:
             return ""
         if test.shares_machine:
             return too_few(runs)
-        if untested := self._untested_faults():
-            return f"{plural(runs, 'run')}, and none that passed had the fault {listed(untested, 'or')}"
+        untested = self._untested_faults()
+        lacking = [f"the fault {listed(untested, 'or')}"] if untested else []
+        if lacking := lacking + self._lacking_essentials():
+            return f"{plural(runs, 'run')}, and none that passed had {', nor '.join(lacking)}"
         return "" if runs else "no run"
 
     @property
@@ -151,6 +154,15 @@ class TestCounts:
         """Whether the test is a canary that was not detected, and has not had all its runs."""
         has_had_its_runs = self.test.runs is not None and self.outcomes.total() >= self.test.runs
         return self.test.canary and not (self.outcomes["invalid"] or has_had_its_runs)
+
+    def _lacking_essentials(self) -> list[str]:
+        """Return what else `explore` would still miss. A run that only a known bug has failed counts too."""
+        if not (self.test.is_searched and self.real_runs):
+            return []
+        counted = ("valid", "invalid") if self.known_runs else ("valid",)
+        passed = [run for run in self.real_runs if run.verdict in counted]
+        left_out = {fault for run in self.real_runs for fault in run.left_out}
+        return lacking_essentials(space_of(self.test), passed, left_out)
 
     def _untested_faults(self) -> list[str]:
         """Return the faults of a search on real processes that took effect in no run which passed.

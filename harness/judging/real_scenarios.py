@@ -2,8 +2,7 @@
 
 A scenario tests one thing. It sends a handful of operations, so it can't meet the checks that ask for a load,
 and need not give every property of the protocol something to decide. What shows that the system works is the
-service after its steps (`closing.py`). A fault that had no effect gets a remark, just as the test gets a
-warning. One whose trigger never fired makes the run unknown.
+service after its steps (`closing.py`). Its faults must have worked, as in any other run.
 """
 
 from __future__ import annotations
@@ -11,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..verdict import SANITY_CHECKS, Cause
+from ..verdict import Cause
 
 if TYPE_CHECKING:
     from ..spec.resolve import Resolved
@@ -24,14 +23,13 @@ ASKING_FOR_A_LOAD = (
     "attempted-during-faults",
     "final-reads-answered",
 )
-OF_IDLE_STEPS = ("faults-took-effect",)
 
 
 def as_real_scenario(judgement: Judgement, resolved: Resolved) -> Judgement:
     """Remove from a scenario's results the failures that only say that it has tested too little.
 
-    A scenario sends only a few operations. So the sanity checks that need many are dropped. A fault that had
-    no effect, and a property that had nothing to check, become remarks.
+    A scenario sends only a few operations. So the sanity checks that need many are dropped. A property
+    that had nothing to check becomes a remark.
     """
     # Without a model, the properties are all that could have failed.
     optional = [prop.name for prop in resolved.promises] if resolved.model else []
@@ -43,10 +41,5 @@ def as_real_scenario(judgement: Judgement, resolved: Resolved) -> Judgement:
             remarks.append(check.reason)
         else:
             checks.append(check)
-    sanity_checks = []
-    for sanity_check in judgement.gates:
-        if sanity_check.gate in OF_IDLE_STEPS and not sanity_check.held:
-            remarks.append(f"The scenario does not show that {SANITY_CHECKS[sanity_check.gate]}.")
-        elif sanity_check.gate not in ASKING_FOR_A_LOAD:
-            sanity_checks.append(sanity_check)
+    sanity_checks = [each for each in judgement.gates if each.gate not in ASKING_FOR_A_LOAD]
     return replace(judgement, checks=checks, gates=sanity_checks, remarks=[*remarks, *judgement.remarks])

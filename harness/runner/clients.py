@@ -6,13 +6,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..backends.capabilities import is_simulated
 from ..generators.timing import PAIR_PERIOD, with_pairs
-from .asking_around import with_asking_around
 from .cut_off_reads import with_cut_off_reads
-from .every_kind import with_every_kind
-from .fresh_clients import FreshClients
+from .examiner.load import Examiner
 from .loop import paced_operations
 from .script import script
-from .stalled_clients import StalledClients
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -44,23 +41,25 @@ def clients_of(
 ) -> Clients:
     """Return the clients of a run. `status` tells them which faults are on, and their watcher calls `watch`.
 
-    They send the operations that the run lists, or else the workload's, which are varied: nodes that are cut
-    off are read, some operations go out in pairs, a node that hangs on reads also gets writes, and each kind
-    of operation is sent to each node if it fails, and around each fault.
+    They send the operations that the run lists, or else the workload's. The examiner asks for what those have
+    not shown.
     """
-    stalled = StalledClients(spec, resolved, recorder.attempts)
-    watch = stalled.watching(FreshClients(spec, resolved, recorder).watching(watch))
-    if spec.operations is not None:
-        return Clients(script(spec.operations, spec.concurrency), watch)
+    if spec.operations is None:
+        operations = _varied_operations(spec, resolved, workload, status)
+    else:
+        operations = script(spec.operations, spec.concurrency)
+    examiner = Examiner(operations, spec, resolved, recorder, status)
+    return Clients(examiner.operations, examiner.watching(watch))
+
+
+def _varied_operations(
+    spec: RunSpec, resolved: Resolved, workload: Workload, status: Callable[[], PlanStatus]
+) -> Liftable:
+    """Return the workload's operations, with reads at nodes that are cut off, and with some in pairs."""
     operations = paced_operations(spec, workload)
     is_real = not is_simulated(spec.on)
     # A simulated search has thousands of cases, in which chance asks the nodes that are cut off.
     if (is_real and not spec.plan.trials) or any(fault.scene for fault in spec.plan.faults):
         operations = with_cut_off_reads(operations, spec, resolved, workload, status)
     # A quick server, or a low rate, would seldom let two operations overlap.
-    if is_real or spec.mix.sparse:
-        operations = with_pairs(PAIR_PERIOD, operations)
-    operations = stalled.with_writes(operations)
-    if not spec.plan.trials:
-        operations = with_asking_around(operations, spec, resolved)
-    return Clients(with_every_kind(operations, spec, resolved, lambda: status().last_change), watch)
+    return with_pairs(PAIR_PERIOD, operations) if is_real or spec.mix.sparse else operations

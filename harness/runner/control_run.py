@@ -20,8 +20,18 @@ if TYPE_CHECKING:
 
     from ..judging.rules.facts import Facts
     from ..spec.run_spec import RunSpec
+    from .loop import Watcher
 
+WHY_A_CONTROL = "nodes refused requests: repeating the run without faults, to see if they always do"
+WHY_A_REPEAT = "repeated, since nodes refuse by design"
 NO_CONTROL = "A run without faults would show whether it refuses by design, but that run"
+
+
+def explaining_the_repeat(watch: Watcher) -> Watcher:
+    """Wrap a progress callback, so that it shows why a run is made again after its control."""
+    return lambda phase, now, interpreter, nemesis: watch(
+        WHY_A_REPEAT if phase == "main" else phase, now, interpreter, nemesis
+    )
 
 
 def make_control(

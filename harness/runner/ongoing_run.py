@@ -96,6 +96,13 @@ class OngoingRun:
         """Update fields of the run's `Ending`, the record of when its phases began and how it ended."""
         self.ending = replace(self.ending, **fields)
 
+    def tell_bounds(self) -> None:
+        """Tell the workload how long its final operations should wait."""
+        bounds = waiting.bounds_of(self.facts())
+        self.workload.catch_up_seconds = bounds.catch_up
+        self.workload.outage_seconds = bounds.outage
+        self.workload.delivery_seconds = bounds.delivery
+
     def ending_so_far(self) -> Ending:
         return replace(self.ending, troubles=self.machine.troubles())
 

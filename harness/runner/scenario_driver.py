@@ -21,6 +21,8 @@ from itertools import count
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
+
 from .. import generators as gen
 from ..generators.base import Wrapper
 from ..judging.closing import adapters_mistake, awaits_nodes
@@ -186,6 +188,7 @@ class ScenarioDriver(ScriptDriver):
             return
         began = run.now()
         silence = SILENT_PATIENCES * self._longest_wait // WAIT_FACTOR
+        silence += round(run.workload.delivery_seconds * SECOND)
         interpreter = run.loop.interpreter
 
         def is_silent() -> bool:

@@ -30,8 +30,11 @@ from ..judging.second_runs import SecondRun
 from ..runner.prepare import Prepared, prepare_again
 from ..runner.run import begin_record, first_crash
 from ..runner.signals import interrupts
+from ..runner.control_run import WHY_A_CONTROL
 from ..spec.reach import Reach
+from ..runner.control_run import WHY_A_CONTROL
 from ..spec.record import RunRecord, finish
+from ..runner.control_run import WHY_A_CONTROL
 from ..spec.resolve import resolve
 from ..store.directory import withdraw
 from ..store.recognise import REPLAY
@@ -53,7 +56,8 @@ if TYPE_CHECKING:
 
     from ..backends.sim.trace import Keep, Trace
     from ..runner.loop import Watcher
-    from ..spec.run_spec import RunSpec
+    from ..runner.control_run import WHY_A_CONTROL
+from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
 
@@ -199,7 +203,7 @@ def _keep(
     resolved = resolve(record.spec)
     second_run = SecondRun()
     if NEEDS_CONTROL in (verdict.context or {}):
-        with slow_step("repeating the run without faults"):
+        with slow_step(WHY_A_CONTROL):
             second_run = simulate_control(outcome, resolved)
         second_run.keep(directory)
         verdict = judge(directory)

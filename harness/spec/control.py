@@ -6,6 +6,7 @@ their numbers and names (`support.log_lines.kind_of`). Times are nanoseconds.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 
 from msgspec import Struct
@@ -13,6 +14,9 @@ from msgspec import Struct
 from ..support.typed_json import Count, Positive
 
 ALL_KINDS = ""
+
+
+CONFLICT = re.compile(r"conflict|abort|serializ|deadlock", re.IGNORECASE)
 
 
 class Allowance(Struct, frozen=True, array_like=True):
@@ -37,6 +41,11 @@ class Limiter(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """How long the usual load takes to exceed the allowance of a node that admits much less."""
     is_on_all_nodes: bool
 
+    @property
+    def has_only_conflicts(self) -> bool:
+        """Whether all errors read like conflicts between clients, for which `Aborted` is meant."""
+        return all(CONFLICT.search(error) for error in self.errors)
+
 
 class Shards(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The refusals of nodes that take only their own keys."""
@@ -60,3 +69,8 @@ class Control(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     def has_usual_refusals(self) -> bool:
         """Whether nodes that serve also refuse requests."""
         return self.shards is not None or self.limiter is not None
+
+    @property
+    def changes_the_run(self) -> bool:
+        """Whether a run would have gone otherwise with this knowledge. Conflicts need no slower reads."""
+        return self.shards is not None or (self.limiter is not None and not self.limiter.has_only_conflicts)

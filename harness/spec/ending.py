@@ -10,6 +10,15 @@ from ..backends.troubles import Trouble
 from ..support.typed_json import Count
 
 
+class Unanswered(Struct, frozen=True, forbid_unknown_fields=True):
+    """The nodes or locks for which the end of a run asked in vain, from `start` to `end`."""
+
+    names: tuple[str, ...]
+    start: int
+    end: int
+    error: str = ""
+
+
 class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """When each phase of a run began, and how the recovery and the final operations went."""
 
@@ -44,6 +53,10 @@ class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """When the clients moved on to the next nodes, because there are more nodes than clients."""
     left_out: tuple[str, ...] = ()
     """The kinds of planned faults that never had their turn."""
+    deaf_nodes: Unanswered | None = None
+    """The nodes that answered on a new, direct connection before the faults, and not after them."""
+    lost_locks: Unanswered | None = None
+    """The locks that no client could acquire at the end, although none held them."""
     usual_nodes: tuple[str, ...] = ()
     """Obsolete, kept to read old records: the nodes that served before the first fault."""
 
@@ -67,3 +80,5 @@ class EndingFields(TypedDict, total=False):
     keys: int
     moves: tuple[int, ...]
     left_out: tuple[str, ...]
+    deaf_nodes: Unanswered
+    lost_locks: Unanswered

@@ -131,6 +131,10 @@ class Workload(ABC):
     """
     catch_up_seconds: float = 0.0
     """How long `final_generator` may wait for replicas. A run sets it to the system's `recovery`."""
+    outage_seconds: float = 12.0
+    """How long `final_generator` should retry a failing operation. A run sets it by the system's claims."""
+    delivery_seconds: float = 60.0
+    """How long `final_generator` should wait for missing data. A run sets it by the system's claims."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)

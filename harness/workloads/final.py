@@ -1,8 +1,9 @@
 """Waiting for a cluster to recover, so that a workload's final reads show what it really kept.
 
-After the last fault, `set` and the queues retry a write on every client until it is acknowledged (12 s at
-most), leave the replicas 2 s to catch up, and only then read. Every client reads the set. They all read
-again, until they agree and have those last writes, or until the system's `recovery` has passed.
+After the last fault, `set` and the queues retry a write on every client until it is acknowledged
+(`Workload.outage_seconds` at most), leave the replicas 2 s to catch up, and only then read. Every client
+reads the set. They all read again, until they agree and have those last writes, or until the system's
+`recovery` has passed.
 
 An element that a final read lacks is:
 
@@ -26,14 +27,12 @@ from ..generators.base import EXHAUSTED, Wrapper
 from .numbered import numbered
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Callable, Collection
 
     from ..generators import Answer, Context, Event, Generator, Liftable
 
 RETRY_SECONDS = 0.25
 """Seconds between two attempts of one client."""
-RECOVERY_TIMEOUT_SECONDS = 12.0
-"""Seconds to wait for every client's write."""
 FIRST_PROBE = 1_000_000_000
 QUIET_SECONDS = 2.0
 """Seconds without writes in which replicas can catch up."""
@@ -45,7 +44,7 @@ def after_recovery(
     write: str,
     key: str,
     final: Liftable,
-    seconds: float = RECOVERY_TIMEOUT_SECONDS,
+    seconds: float,
     standbys: Collection[int] = (),
 ) -> Liftable:
     """Return `final`, once every client has had a write acknowledged and the replicas had time to catch up.
@@ -74,6 +73,24 @@ def on_each_thread(usual: Liftable, standbys: Collection[int], of_standbys: Lift
 def until_ok(operation: dict[str, str]) -> Liftable:
     """Return an operation again and again, a little apart, until it is ok."""
     return gen.until_ok(gen.delay(RETRY_SECONDS, gen.repeat(operation)))
+
+
+def observed(operations: Liftable, take: Callable[[Completion], None]) -> Generator:
+    """Return `operations`, and pass the completion of each to `take`."""
+    return _Observed(gen.lift(operations), take)
+
+
+@dataclass(frozen=True, slots=True)
+class _Observed(Wrapper):
+    take: Callable[[Completion], None]
+
+    def update(self, context: Context, event: Event) -> Generator:
+        if isinstance(event, Completion):
+            self.take(event)
+        return Wrapper.update(self, context, event)
+
+    def around(self, inner: Generator) -> Generator:
+        return self if inner is self.inner else _Observed(inner, self.take)
 
 
 def until_converged(first: Liftable, reads: Liftable, seconds: float) -> Generator:

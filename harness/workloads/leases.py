@@ -13,7 +13,7 @@ from .. import generators as gen
 from ..generators import Answer, Completion, Context, Generator, Liftable, Pending
 from ..support.random_streams import advance, draw, new_stream
 from .base import Operations, Workload, at_least
-from .final import RECOVERY_TIMEOUT_SECONDS, RETRY_SECONDS
+from .final import RETRY_SECONDS
 
 PREFIX = "lease/"
 RENEWALS_PER_TTL = 4
@@ -62,9 +62,7 @@ class LeaseWorkload(Workload):
         A lease that a test has granted for longer than that is listed once, and then revoked.
         """
         longest_ttl = options["ttl"] * max(self._factors())
-        reads = gen.time_limit(
-            RECOVERY_TIMEOUT_SECONDS + 2 * longest_ttl, gen.delay(RETRY_SECONDS, _UntilEmpty())
-        )
+        reads = gen.time_limit(self.outage_seconds + 2 * longest_ttl, gen.delay(RETRY_SECONDS, _UntilEmpty()))
         revocations = [
             {"f": "revoke", "key": grant.invocation.key, "value": grant.value}
             for grant in self._granted.values()

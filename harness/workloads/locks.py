@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from random import Random
 from typing import Any
 
@@ -10,11 +11,32 @@ from splitbrain.systems.contract import SECOND
 from .. import generators as gen
 from ..generators import Answer, Completion, Context, Generator, Invocation, Liftable, Pending
 from .base import Operations, Workload, at_least
+from .final import observed
 from .numbered import numbered
 from .unusual import with_unusual
 
 STEP = SECOND // 20
 """Nanoseconds between two operations of a client."""
+
+
+def has_acquired(done: Completion) -> bool:
+    """Return whether an `acquire` got its lock."""
+    return done.type == "ok" and done.value is not False and done.fields.get("applied") is not False
+
+
+class LockLedger:
+    """Keeps track of the locks that were ever acquired, and of those that a process holds now."""
+
+    def __init__(self) -> None:
+        self.locks: set[str] = set()
+        self.held: dict[int, str] = {}
+
+    def add(self, done: Completion) -> None:
+        if done.invocation.f == "acquire" and has_acquired(done):
+            self.locks.add(done.invocation.key)
+            self.held[done.process] = done.invocation.key
+        elif done.type == "info" or done.invocation.f == "release":
+            self.held.pop(done.process, None)
 
 
 class LockWorkload(Workload):
@@ -32,7 +54,13 @@ class LockWorkload(Workload):
         """Return the endless stream of critical sections, on every client."""
         at_least(options, locks=1, reads=1)
         usual = numbered(gen.each_thread(_Client(options["locks"], options["reads"])), "write")
-        return with_unusual(usual, random, _longer_name) if self.run_mix.is_wide else usual
+        varied = with_unusual(usual, random, _longer_name) if self.run_mix.is_wide else usual
+        return observed(varied, self.ledger.add)
+
+    @cached_property
+    def ledger(self) -> LockLedger:
+        """The locks that clients have had, all of which a run acquires once more at its end."""
+        return LockLedger()
 
 
 def _longer_name(op: Invocation, _random: Random, _recent: Sequence[Invocation]) -> Invocation:
@@ -66,8 +94,7 @@ class _Client(Operations):
         if done.type == "info":
             ahead = ()  # the client has a new connection now, and the lock belonged to the old one
         elif f == "acquire":
-            acquired = ok and done.value is not False and done.fields.get("applied") is not False
-            ahead = (*["read"] * self.reads, "write", "release") if acquired else ()
+            ahead = (*["read"] * self.reads, "write", "release") if has_acquired(done) else ()
         else:
             ahead = self.ahead if f == "read" and not ok else self.ahead[1:]
         return replace(self, held=done.invocation.key, ahead=ahead, not_before=done.time + STEP)

@@ -63,8 +63,9 @@ class SessionsWorkload(Workload):
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Give the replicas time to agree, then read all keys on every thread."""
+        # No read comes earlier to see whether they agree already, since it might repair them.
         reads = [{"f": "get", "key": f"k{number}"} for number in range(options["keys"])]
-        return [sleep(CONVERGENCE_NS / SECOND), each_thread(reads)]
+        return [sleep(max(CONVERGENCE_NS / SECOND, self.catch_up_seconds)), each_thread(reads)]
 
     def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> None:
         """Return None, so that no key is written at the end, after which the replicas would differ again."""

@@ -12,8 +12,6 @@ from .numbered import numbered
 from .unusual import other_values, sent_again, with_unusual
 
 KEY = "set"
-FINAL_READ_TIMEOUT_SECONDS = 10.0
-"""Seconds after which a client no longer repeats a final read that failed."""
 REFUSED_SECONDS = 3.0
 """The shorter time limit in seconds for the final writes and reads, if some nodes will refuse them anyway."""
 READ_SECONDS = 0.1
@@ -47,8 +45,8 @@ class SetWorkload(Workload):
             reads = gen.time_limit(REFUSED_SECONDS, everywhere)
             once = after_recovery("add", KEY, reads, REFUSED_SECONDS)
         else:
-            reads = gen.time_limit(FINAL_READ_TIMEOUT_SECONDS, everywhere)
-            once = after_recovery("add", KEY, reads, standbys=self.standbys)
+            reads = gen.time_limit(self.outage_seconds, everywhere)
+            once = after_recovery("add", KEY, reads, self.outage_seconds, self.standbys)
         return until_converged(once, reads, self.catch_up_seconds) if self.catch_up_seconds else once
 
 

@@ -18,7 +18,7 @@ from .. import generators as gen
 from ..generators import PENDING, Answer, Completion, Context, Event, Generator, Invocation, Liftable, Pending
 from ..support.random_streams import advance, draw, new_stream
 from .base import Operations, Workload, at_least
-from .final import FIRST_PROBE, RECOVERY_TIMEOUT_SECONDS
+from .final import FIRST_PROBE
 from .unusual import other_values, sent_again, with_unusual
 
 PREFIX = "watch/"
@@ -29,7 +29,6 @@ POLLS_OF_SHORT_WATCH = 6
 RECENT_REVISIONS = 200
 """A short watch may begin at any of this many last revisions."""
 FINAL_POLLS_OF_OLD_WATCH = 20
-MAX_REPLAY_SECONDS = 12.0
 
 
 class WatchWorkload(Workload):
@@ -59,7 +58,7 @@ class WatchWorkload(Workload):
         Both its old watch and a new one from the first revision should then deliver that write.
         """
         watchers = gen.on_threads(range(options["watchers"]), gen.each_thread(_Final()))
-        return gen.time_limit(RECOVERY_TIMEOUT_SECONDS + MAX_REPLAY_SECONDS, watchers)
+        return gen.time_limit(2 * self.outage_seconds, watchers)  # for the write, and for the replay
 
 
 def _other_key(op: Invocation, random: Random, recent: Sequence[Invocation]) -> Invocation:

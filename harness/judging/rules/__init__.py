@@ -11,6 +11,7 @@ each fault's span. `judgement.judge_facts` applies these rules to them:
     rates.py, rises.py                and it fails no more often than it did, also under a tolerated fault
     counted_attempts.py               which failures count for that
     each_node.py                      no node goes untested, unless it is a spare or a standby
+    unanswered.py                     a new connection reaches each node, and no lock is taken for good
     cut_off.py                        an outage is still told if the run was interrupted
     exits.py                          every exit is judged, and a node has to stay up
     excuses.py                        an excuse turns a violation into a doubt, and never into a pass

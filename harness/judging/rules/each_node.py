@@ -72,7 +72,12 @@ def _judge_paced_requests(facts: Facts) -> Iterator[Doubt]:
 
 def remarks_on_usual_refusals(facts: Facts) -> Iterator[str]:
     """Yield a remark for a pass on the refusals that were set aside."""
-    if facts.usual_refusals and (control := facts.control):
+    if facts.control and (limiter := facts.control.limiter) and limiter.has_only_conflicts:
+        yield Caveat(
+            f"Requests fail with {limiter.errors[0]!r} also without any fault. If that is a conflict between "
+            "clients, raise `Aborted` for it in place of `Failed`. That saves a run without faults."
+        )
+    elif facts.usual_refusals and (control := facts.control):
         designs = {"the keys of other nodes": control.shards, "a part of their load": control.limiter}
         what = listed([words for words, design in designs.items() if design])
         yield Caveat(

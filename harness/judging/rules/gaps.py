@@ -3,7 +3,7 @@
 A sanity check is a condition without which a pass would mean nothing.
 
 A gap is a span, such as one fault, that lacks a kind of operation. The runner asks the workload to send
-every kind under each fault (`runner/every_kind.py`). That can fail: all clients may be waiting for answers,
+every kind under each fault (`runner/examiner`). That can fail: all clients may be waiting for answers,
 the rate may be low, or the workload may ignore the request. The run has then not tested that kind there. So a
 sanity check that holds stores its gaps (`with_gaps`), and a pass names them (`remarks_on_gaps`).
 

@@ -38,6 +38,7 @@ from .rates import judge_rates, remarks_on_allowed_failures
 from .sanity_checks import remarks_on_faults, sanity_checks
 from .service import judge_service
 from .staying_up import judge_staying_up, stay_up_time
+from .unanswered import judge_unanswered
 from .workers import judge_workers
 
 if TYPE_CHECKING:
@@ -178,7 +179,7 @@ def _ask_rules(facts: Facts, checked: Sequence[CheckResult]) -> dict[str, Iterab
     # The property `workers-recover` asks the same as `judge_workers`, so only one of the two is applied.
     workers = judge_workers(facts) if all(check.checker != "workers-recover" for check in checked) else ()
     return {
-        "nodes": chain(judge_service(facts), endpoints, workers),
+        "nodes": chain(judge_service(facts), endpoints, workers, judge_unanswered(facts)),
         "keys": judge_keys(facts),
         "rates": judge_rates(facts),
         "rest": chain(judge_stalls(facts), judge_each_node(facts)),

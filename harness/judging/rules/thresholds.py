@@ -139,6 +139,12 @@ MAX_PRESSURE_PERCENT = 40.0
 
 WAIT_FACTOR = 3
 """No wait lasts longer than this many times the longest liveness timeout, even if service comes and goes."""
+MIN_WAIT_FOR_DATA = 60 * SECOND
+"""A missing message or a taken lock is awaited at least this long.
+
+A broker may hide a message that it has handed out, and a lock outlives its holder, commonly for 30 s. Neither
+is an outage, so `recovery` need not cover it.
+"""
 
 
 def simulated_liveness_timeout(recovery: float) -> int:

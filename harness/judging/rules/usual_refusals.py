@@ -103,6 +103,8 @@ class _Ownership:
             return False
         if attempt.last_node in owners or error_of(attempt) not in self._errors:
             return False
+        if attempt.last_node != attempt.node and not attempt.is_prompt:
+            return False  # the client has moved on from a silent node, which may be the key's owner
         if attempt.status == "fail":  # otherwise the error may be that of a node which was asked before
             refusing.add(attempt.last_node)
         return not refusing >= self._nodes

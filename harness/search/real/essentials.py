@@ -1,5 +1,7 @@
 """What a search on real processes must have tried before it can pass, besides each of its faults.
 
+That is each of its workloads, and three essentials. `explore` and a campaign ask the same.
+
 One run can have each fault briefly, and would still miss most bugs of elections and snapshots. So a pass also
 needs a contested election, a long outage and varied settings, as far as the system can have them. A user who
 names the faults gets no more than those. The simulator's cases vary all that in each run (`dense.py`).
@@ -10,6 +12,8 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING
 
+from splitbrain.checkers.values import listed
+
 from ...backends.capabilities import OWN_CLIENT, can
 from ...faults.scenes.scripts import CONTEST, has_contests
 from .cases import OUTAGE
@@ -18,6 +22,7 @@ from .dense import has_dense_cases
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
+    from ...store.run_journals import RunResult
     from .cases import RealCase
     from .space import RealSpace
 
@@ -47,10 +52,19 @@ def essentials_in(case: RealCase) -> set[str]:
     return found | {VARIED} if case.settings else found
 
 
-def lacking_essentials(space: RealSpace, passed: Iterable[RealCase], left_out: Collection[str]) -> list[str]:
-    """Name what none of the `passed` cases had. `left_out` are the faults that a host can't have."""
-    lacking = essentials_of(space.without_faults(left_out)).difference(*map(essentials_in, passed))
-    return [words for name, words in IN_WORDS.items() if name in lacking]
+def lacking_essentials(space: RealSpace, passed: Iterable[RunResult], left_out: Collection[str]) -> list[str]:
+    """Name the workloads and essentials that none of the `passed` runs of a search or a campaign had.
+
+    `left_out` are the faults that a host can't have.
+    """
+    passed = list(passed)
+    lacking = essentials_of(space.without_faults(left_out)).difference(*(run.essentials for run in passed))
+    had = {run.workload for run in passed}
+    workloads = [name for name in space.workloads if name not in had]
+    return [
+        *([f"the workload {listed(workloads, 'or')}"] if workloads else []),
+        *(words for name, words in IN_WORDS.items() if name in lacking),
+    ]
 
 
 def remarks_on_variations(space: RealSpace) -> list[str]:

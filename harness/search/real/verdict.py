@@ -128,7 +128,7 @@ def _conclude(space: RealSpace, progress: Progress, is_known: Callable[[str], bo
         name for name in map(space.title, space.faults) if not counts[name] and name not in impossible
     ]
     lacking = [f"the fault {listed(untested, 'or')}"] if untested else []
-    lacking += lacking_essentials(space, [case_run.case for case_run in _valid(progress)], impossible)
+    lacking += lacking_essentials(space, [case_run.result for case_run in _valid(progress)], impossible)
     if lacking:
         found = "No other violation" if tally.findings else "No violation"
         advice = "Give the search more time with --time-limit."

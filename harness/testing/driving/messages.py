@@ -67,27 +67,34 @@ class Messages(Waiting):
         """
         return any_can(self._resolved.classes.values(), OWN_SOCKETS)
 
-    def hold(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
+    def hold(
+        self, kind: Names | None = None, *, if_any: bool = False, **which: Unpack[MessageKeywords]
+    ) -> Rule:
         """From now on, keep messages of some types from arriving until `deliver`. Return a rule for `end`.
 
         `which` narrows that down. `source` and `dest` name nodes or roles, and `dest="clients"` chooses
         answers. `among` names the nodes at both ends, and `where` is a function of the message.
 
         Messages in flight are held too, and one that is never delivered counts as lost. Of several rules that
-        match a message, the newest applies.
+        match a message, the newest applies. With `if_any=True`, the rule need not meet a message, as when a
+        correct system never sends one that matches.
         """
-        return self._add_rule("hold", kind, which)
+        return self._add_rule("hold", kind, which, if_any=if_any)
 
-    def drop(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
+    def drop(
+        self, kind: Names | None = None, *, if_any: bool = False, **which: Unpack[MessageKeywords]
+    ) -> Rule:
         """From now on, drop the matching messages. The arguments and the result are those of `hold`."""
-        return self._add_rule("drop", kind, which)
+        return self._add_rule("drop", kind, which, if_any=if_any)
 
-    def duplicate(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
+    def duplicate(
+        self, kind: Names | None = None, *, if_any: bool = False, **which: Unpack[MessageKeywords]
+    ) -> Rule:
         """From now on, duplicate the matching messages. The arguments and the result are those of `hold`.
 
         The original arrives as usual, and the copy is held back until `deliver`.
         """
-        return self._add_rule("copy", kind, which)
+        return self._add_rule("copy", kind, which, if_any=if_any)
 
     def held(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
         """Return the messages that are held, or some of them, the oldest first."""
@@ -151,7 +158,12 @@ class Messages(Waiting):
                 rules.remove(rule)
 
     def _add_rule(
-        self, action: Literal["hold", "drop", "copy", "pass"], kind: Names | None, which: MessageKeywords
+        self,
+        action: Literal["hold", "drop", "copy", "pass"],
+        kind: Names | None,
+        which: MessageKeywords,
+        *,
+        if_any: bool = False,
     ) -> Rule:
         self._simulation(CHOOSING)
         if self._uses_sockets:
@@ -161,7 +173,8 @@ class Messages(Waiting):
         self._network.messages.rules.insert(0, rule)
         applied = self._network.messages.applied
         steps = self._steps if action == "pass" else self._message_faults
-        steps.watch(lambda: "" if rule in applied else f"The rule to {action} {choice} met no message.")
+        if not if_any:
+            steps.watch(lambda: "" if rule in applied else f"The rule to {action} {choice} met no message.")
         if action in SPANS:
             receivers = tuple(node for node in choice.destinations if node != CLIENTS)
             self._begin_span(rule, SPANS[action], receivers or tuple(choice.sources) or self.nodes)

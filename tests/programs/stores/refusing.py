@@ -39,6 +39,18 @@ class LosesAShard(Shards):
     roles = gateways(ForgetfulShard)
 
 
+class MuteShard(Shard):
+    def serve_any(self, request, operation):
+        if not (self.was_restarted and self.takes(operation["key"])):
+            super().serve_any(request, operation)
+
+
+class FallsSilent(Shards):
+    """Broken: a restarted gateway drops the requests for its own keys, which its peers then refuse."""
+
+    roles = gateways(MuteShard)
+
+
 class Disowning(Picky):
     def takes(self, key):
         return not (self.was_restarted and crc32(str(key).encode()) % 4 == 0)

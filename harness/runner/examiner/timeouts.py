@@ -1,7 +1,7 @@
-"""Makes clients wait longer, or send writes, when their operations keep timing out.
+"""Makes clients wait longer when their operations keep timing out.
 
-A node that seems silent may only be slower than our timeout, or may hang on one kind of operation. Before the
-judge blames it, some clients have waited for longer, and it has been sent more than reads. If those clients
+A node that seems silent may only be slower than our timeout. Before the
+judge blames it, some clients have waited for longer. If those clients
 are answered, all keep the longer timeout for as long as answers come late.
 
 A client with a longer timeout whose request is lost won't see the node come back. So where a node has several
@@ -15,42 +15,26 @@ brief simulated cases of a search, which are repeated instead (`simulation/follo
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
-from ..faults.occurrence import Phase
-from ..generators.base import (
-    EXHAUSTED,
-    Answer,
-    Completion,
-    Context,
-    Event,
-    Generator,
-    Invocation,
-    Liftable,
-    Wrapper,
-)
-from ..generators.timing import Paced
-from ..judging.gather import only_reads
-from ..judging.rules.attempts import FOREVER, READS
-from ..judging.rules.outages import has_lasted
-from ..judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR, MIN_REFUSALS, SETTLE
-from .loop import PROGRESS_INTERVAL
+from ...faults.occurrence import Phase
+from ...judging.rules.attempts import FOREVER
+from ...judging.rules.outages import has_lasted
+from ...judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR, MIN_REFUSALS, SETTLE
+from ..loop import PROGRESS_INTERVAL
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..faults.nemesis import Nemesis
-    from ..faults.occurrence import Occurrence
-    from ..judging.rules.attempts import Attempts
-    from ..spec.resolve import Resolved
-    from ..spec.run_spec import RunSpec
-    from .interpreter import Interpreter
-    from .loop import Watcher
+    from ...faults.occurrence import Occurrence
+    from ...faults.status import PlanStatus
+    from ...judging.rules.attempts import Attempts
+    from ...spec.resolve import Resolved
+    from ...spec.run_spec import RunSpec
+    from ..interpreter import Interpreter
 
-MAX_SKIPPED_READS = 500
 LEAST_TIMEOUT_FACTOR = 3
 """A lengthened timeout is at least this many times the usual one.
 
@@ -58,11 +42,8 @@ For a smaller increase, an adapter would keep its client library's timeout.
 """
 
 
-class StalledClients:
-    """Adapts a run's clients when their operations keep timing out: they wait longer, or send writes.
-
-    That tells a node that is silent from one that is only slow, or hangs only on reads.
-    """
+class Timeouts:
+    """Lets clients wait longer when operations keep timing out, to tell a slow node from a silent one."""
 
     def __init__(self, spec: RunSpec, resolved: Resolved, attempts: Attempts) -> None:
         self._attempts = attempts
@@ -73,63 +54,32 @@ class StalledClients:
         self._longer_timeout = max(slowest_answer, LEAST_TIMEOUT_FACTOR * self._timeout)
         # The owner of a running system has chosen how long we may hold its connections.
         self._may_wait = self._timeout < slowest_answer and not (spec.endpoints or spec.plan.trials)
-        self._may_skip_reads = resolved.workload.__module__.startswith("splitbrain.workloads.")
         self._next_wait = self._longer_until = 0
         self._long_waits = range(0)
         """The last period in which clients used the longer timeout, to see whether answers are late."""
         nodes = len(resolved.served(spec))
         self._second_clients = range(nodes, 2 * nodes)
         self._all_longer_from = spec.later_timeout.since if spec.later_timeout else FOREVER
-        self._hangs_on_reads = False
-        self._answered: set[int] = set()
-        """The client threads whose last operation succeeded."""
 
-    def with_writes(self, operations: Liftable) -> Liftable:
-        """Wrap a built-in workload's operations so that it skips reads while a node hangs on reads alone."""
-        if not (self._may_skip_reads and isinstance(operations, Paced)):
-            return operations
-        return operations.around(_SkippingReads(operations.inner, self))
-
-    def wants_writes(self, thread: int) -> bool:
-        """Return whether a client should skip its reads, because some node hangs on reads alone.
-
-        A client that gets answers goes on reading. Otherwise nobody would read at the other nodes while one
-        is paused or cut off, whose reader hangs by design (`cut_off_reads.py`).
-        """
-        return self._hangs_on_reads and thread not in self._answered
-
-    def note(self, thread: int, completion: Completion) -> None:
-        """Record how an operation of a client has ended."""
-        if completion.type == "ok":
-            self._answered.add(thread)
-        else:
-            self._answered.discard(thread)
-
-    def watching(self, watch: Watcher) -> Watcher:
-        """Wrap the progress callback `watch`, so that each call first adjusts the clients' timeouts."""
-
-        def both(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-            faults = nemesis.status.in_phase(Phase.ON, Phase.ENDING)
-            self.look(now, interpreter, has_faults=bool(faults))
-            if self._is_thorough and self._may_wait and self._are_held_up_by(faults, now):
-                interpreter.timeout = self._longer_timeout
-            elif self._long_waits and now < self._all_longer_from:
-                self._keep_asking(now, interpreter)
-            watch(phase, now, interpreter, nemesis)
-
-        return both
+    def adjust(self, now: int, interpreter: Interpreter, status: PlanStatus) -> None:
+        """Set the clients' timeout for their next operations."""
+        faults = status.in_phase(Phase.ON, Phase.ENDING)
+        self.look(now, interpreter, has_faults=bool(faults))
+        if self._is_thorough and self._may_wait and self._are_held_up_by(faults, now):
+            interpreter.timeout = self._longer_timeout
+        elif self._long_waits and now < self._all_longer_from:
+            self._keep_asking(now, interpreter)
 
     def look(self, now: int, interpreter: Interpreter, *, has_faults: bool) -> None:
-        """Set the clients' timeout, and whether they skip reads, by how their last operations ended."""
+        """Set the clients' timeout by how their last operations ended."""
+        if not self._may_wait:
+            return
         hanging = []
         for track in self._attempts.by_node.values():
             failures = track.last_refusals(now - 2 * (self._recovery + SETTLE + self._timeout), now)
             are_timeouts = not any(attempt.is_prompt for attempt in failures[-MIN_REFUSALS:])
             if are_timeouts and track.last_served() and has_lasted(failures, max(self._recovery, SETTLE)):
                 hanging.append(failures)
-        self._hangs_on_reads = any(all(each.kind in READS for each in failures) for failures in hanging)
-        if not self._may_wait:
-            return
         longer_timeout = self._longer_timeout
         if has_faults:  # a client that waited out a fault would miss the recovery
             self._next_wait = now + self._recovery
@@ -196,34 +146,3 @@ class StalledClients:
                 if attempt.served
             )
         return any(answer and answer.duration > self._timeout for answer in answers)
-
-
-@dataclass(frozen=True, slots=True)
-class _SkippingReads(Wrapper):
-    """Wraps the generator `inner`, and drops the reads of the clients whose node hangs only on reads.
-
-    That way the node is sent writes too. If `inner` yields no write soon enough, the read is sent after all.
-    """
-
-    clients: StalledClients
-
-    def op(self, context: Context) -> Answer:
-        answer, inner = later, following = self.inner.op(context)
-        skips = isinstance(answer, Invocation) and self.clients.wants_writes(
-            context.thread_of(answer.process)
-        )
-        for _ in range(MAX_SKIPPED_READS if skips else 0):
-            if not isinstance(later, Invocation):
-                break
-            if later.f not in READS and not only_reads(later.f, later.value):
-                return later, self.around(following)
-            later, following = following.op(context)
-        return EXHAUSTED if answer is None else (answer, self.around(inner))
-
-    def update(self, context: Context, event: Event) -> Generator:
-        if isinstance(event, Completion):
-            self.clients.note(context.thread_of(event.process), event)
-        return self.around(self.inner.update(context, event))
-
-    def around(self, inner: Generator) -> Generator:
-        return self if inner is self.inner else _SkippingReads(inner, self.clients)

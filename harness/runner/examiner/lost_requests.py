@@ -17,21 +17,19 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
-from ..judging.gather import unplanned_faults
-from ..judging.rules.timeline import timeline_of
-from ..spec.ending import Ending
+from ...judging.gather import unplanned_faults
+from ...judging.rules.timeline import timeline_of
+from ...spec.ending import Ending
 
 if TYPE_CHECKING:
-    from ..faults.nemesis import Nemesis
-    from ..faults.status import PlanStatus
-    from ..spec.resolve import Resolved
-    from ..spec.run_spec import RunSpec
-    from .fact_recorder import FactRecorder
-    from .interpreter import Interpreter
-    from .loop import Watcher
+    from ...faults.status import PlanStatus
+    from ...spec.resolve import Resolved
+    from ...spec.run_spec import RunSpec
+    from ..fact_recorder import FactRecorder
+    from ..interpreter import Interpreter
 
 
-class FreshClients:
+class LostRequests:
     """Times out requests that a fault may have lost, so that new clients see whether the system is back."""
 
     def __init__(self, spec: RunSpec, resolved: Resolved, recorder: FactRecorder) -> None:
@@ -43,19 +41,6 @@ class FreshClients:
         has_usual_load = spec.operations is None and not spec.plan.trials
         self._is_wanted = is_recovery_judged and has_usual_load
         self._long_waits_until = 0
-
-    def watching(self, watch: Watcher) -> Watcher:
-        """Wrap the progress callback `watch`, so that each call first times out requests that may be lost.
-
-        That is not done during the final operations.
-        """
-
-        def both(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-            if phase != "final":
-                self.look(now, interpreter, nemesis.status)
-            watch(phase, now, interpreter, nemesis)
-
-        return both
 
     def look(self, now: int, interpreter: Interpreter, status: PlanStatus) -> None:
         """Time out pending operations early if nothing has succeeded since a fault began or ended.
