@@ -70,11 +70,25 @@ def last_reads(run: Run) -> dict[Any, list[ClientOperation]]:
     ends += [each.end_time for each in run.operations if each.f not in READS]
     found: dict[Any, list[ClientOperation]] = defaultdict(list)
     if None not in ends:
-        since = max((end for end in ends if end is not None), default=0) + CONVERGENCE_NS
+        last_change = max((end for end in ends if end is not None), default=0)
+        since = _end_of_pause(run, last_change) or last_change + CONVERGENCE_NS
         for each in accesses(run.operations):
             if each.f in READS and each.time is not None and each.time >= since:
                 found[freeze(each.key)].append(each)
     return found
+
+
+def _end_of_pause(run: Run, since: int) -> int | None:
+    """Return when the clients went on after their first long pause from `since` on, if they made one.
+
+    The workload pauses for as long as the replicas may take. A read of the load before that may be stale.
+    """
+    busy_until = since
+    for each in run.operations:
+        if each.time is not None and each.time >= busy_until + CONVERGENCE_NS:
+            return each.time
+        busy_until = max(busy_until, each.end_time or 0)
+    return None
 
 
 def _disagreement(reads: Sequence[ClientOperation]) -> Broken | None:

@@ -27,14 +27,12 @@ from ..judging.controls import NEEDS_CONTROL
 from ..judging.judge import judge, keep_verdict
 from ..judging.live_check import LiveChecker
 from ..judging.second_runs import SecondRun
+from ..runner.control_run import WHY_A_CONTROL
 from ..runner.prepare import Prepared, prepare_again
 from ..runner.run import begin_record, first_crash
 from ..runner.signals import interrupts
-from ..runner.control_run import WHY_A_CONTROL
 from ..spec.reach import Reach
-from ..runner.control_run import WHY_A_CONTROL
 from ..spec.record import RunRecord, finish
-from ..runner.control_run import WHY_A_CONTROL
 from ..spec.resolve import resolve
 from ..store.directory import withdraw
 from ..store.recognise import REPLAY
@@ -56,8 +54,7 @@ if TYPE_CHECKING:
 
     from ..backends.sim.trace import Keep, Trace
     from ..runner.loop import Watcher
-    from ..runner.control_run import WHY_A_CONTROL
-from ..spec.run_spec import RunSpec
+    from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
 

@@ -41,8 +41,6 @@ OPENING_SHARE = 0.25
 """The share of the operations that go to a new bank while it is being opened."""
 LARGEST_AMOUNT = 50
 """Half of the default opening balance, so that some transfers meet an account that can't pay."""
-GIVE_UP_SECONDS = 10.0
-"""The final reads wait this long for a single success, beyond the system's `recovery`."""
 
 
 class PlainBank(Workload):
@@ -101,7 +99,12 @@ class PlainBank(Workload):
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         accounts_of = partial(self._accounts_of, options)
-        reads = _FinalReads(accounts_of, self._totals, round(self.catch_up_seconds * SECOND))
+        reads = _FinalReads(
+            accounts_of,
+            self._totals,
+            round(self.catch_up_seconds * SECOND),
+            round(self.outage_seconds * SECOND),
+        )
         return gen.phases(gen.sleep(QUIET_SECONDS), reads)
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any] | None:
@@ -251,6 +254,7 @@ class _FinalReads(Operations):
     accounts_of: Callable[[str], tuple[str, ...]]
     totals: Mapping[str, int]
     recovery: int
+    longest_outage: int
     began: int | None = None
     round_began: int = 0
     last_success: int = 0
@@ -265,7 +269,7 @@ class _FinalReads(Operations):
         if self.began is None:
             first_round = self._begin_round(list(self.totals), context.time)
             return replace(first_round, began=context.time).next(context)
-        has_given_up = context.time > self.last_success + self.recovery + GIVE_UP_SECONDS * SECOND
+        has_given_up = context.time > self.last_success + self.longest_outage
         if self.unread and not has_given_up:
             return self._read(context)
         if self.under_way:
@@ -297,8 +301,8 @@ class _FinalReads(Operations):
     def _unsettled_banks(self, waited: int) -> list[str]:
         """Return the banks whose total is wrong, unless they have had their time and no longer change.
 
-        `waited` is the time from the first round to this one. A bank gets `recovery`, and `GIVE_UP_SECONDS`
-        more while its balances still change.
+        `waited` is the time from the first round to this one. A bank gets `recovery`, and `longest_outage`
+        while its balances still change.
         """
         unsettled = []
         for bank, opening_total in self.totals.items():
@@ -307,8 +311,7 @@ class _FinalReads(Operations):
             if not was_read_whole or sum(self.found[place] for place in places) == opening_total:
                 continue
             is_changing = any(self.found[place] != self.found_before.get(place) for place in places)
-            extra_time = GIVE_UP_SECONDS * SECOND if is_changing else 0.0
-            if waited < self.recovery + extra_time:
+            if waited < (self.longest_outage if is_changing else self.recovery):
                 unsettled.append(bank)
         return unsettled
 

@@ -1,13 +1,16 @@
 """Each excuse is needed by a correct program, and has been tried on a broken one."""
 
 import ast
+import sys
 import tomllib
 from collections import Counter
 from importlib import import_module
+from pathlib import Path
+from shlex import quote
 
 import pytest
 
-from tests.programs.table import HERE, read_rows
+from tests.programs.table import HERE, MAX_SECONDS, read_rows, run
 
 EXCUSES = tomllib.loads((HERE / "excuses.toml").read_text(encoding="utf-8"))
 SOURCE = HERE.parents[1] / "harness"
@@ -45,3 +48,43 @@ def places_that_make_an_excuse():
 def test_each_excuse_of_the_judge_is_listed():
     listed = Counter(place for places in EXCUSES.values() for place in places)
     assert Counter(places_that_make_an_excuse()) - listed == Counter()
+
+
+RULES = "judging.rules"
+SWITCHES = {
+    "availability/leader-not-asked": (f"{RULES}.excuses:unasked_leader", "None"),
+    "stores/aborts": (f"{RULES}.excuses:excuse_for_errors", "None"),
+    "stores/cold-gateway/twin": ("runner.bypassed_nodes:BypassedNodes.take_note", "None"),
+    "stores/fault-not-tolerated": (f"{RULES}.excuses:excuse_of_faults", "None"),
+    "stores/handed-over/twin": ("runner.bypassed_nodes:BypassedNodes.take_note", "None"),
+    "stores/key-may-not-exist": (f"{RULES}.keys:_may_not_exist", "False"),
+    "stores/key-of-another-node": (f"{RULES}.keys:_other_owner", "None"),
+    "stores/lost-behind-a-gateway": (f"{RULES}.service:is_awaited_in_silence", "False"),
+    "stores/nobody-asked": ("simulation.follow_up:_has_asked_nobody", "False"),
+    "stores/one-writer": (f"{RULES}.missed_claims:_has_asked_a_server", "True"),
+    "stores/refusable-kind": (f"{RULES}.service:_right_to_refuse", "None"),
+    "stores/refuses-on-a-wiped-disk": (f"{RULES}.excuses:excuse_of_faults", "None"),
+    "stores/refusing-shards": (f"{RULES}.usual_refusals:UsualRefusals.is_usual", "False"),
+    "stores/shards": (f"{RULES}.keys:divides_keys", "False"),
+    "stores/slow-answers": ("judging.second_runs:without_slow_answers", "list(given[0])"),
+    "stores/slow-to-rejoin": (f"{RULES}.service:_time_allowed", "given[0].recovery"),
+    "stores/spare": (f"{RULES}.roles:spares_of", "set()"),
+    "stores/standby-on-a-bridge": (f"{RULES}.timeline:_nodes_that_serve_in_place", "set()"),
+    "stores/standbys": (f"{RULES}.roles:standbys_of", "set()"),
+    "stores/steady-errors": (f"{RULES}.missed_claims:_may_be_chance", "False"),
+}
+"""By row: the function that makes its excuse, and what that returns if the excuse is switched off."""
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(MAX_SECONDS)
+@pytest.mark.parametrize("name", SWITCHES)
+def test_a_row_changes_without_its_excuse(name, tmp_path):
+    (row,) = (row for row in read_rows() if row.name == name)
+    function, returns = SWITCHES[name]
+    switch = f"export PYTHONPATH={HERE / 'switch_off'} SWITCHED_OFF={function} RETURNS={quote(returns)}"
+    result, output, _ = run(
+        row._replace(command=f"{switch}; {row.command}"), Path(sys.executable).parent, tmp_path
+    )
+    assert result.verdict in ("VALID", "INVALID", "UNKNOWN"), output
+    assert result.verdict != row.verdict or row.says not in " ".join(output.split()), output

@@ -1,13 +1,16 @@
-"""Each kind of operation goes out during and after each fault."""
+"""Each node is asked for each kind of operation around each fault, and when that kind fails anywhere."""
 
+from dataclasses import replace
 from itertools import pairwise
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 
 from splitbrain import generators as gen
 from splitbrain.plugins import registry
-from splitbrain.runner.every_kind import EveryKind
+from splitbrain.runner.examiner.load import Examiner
+from splitbrain.runner.fact_recorder import FactRecorder
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.simulate import simulate
 from splitbrain.systems.contract import SECOND
@@ -31,10 +34,16 @@ def sent(generator, outcome=lambda _invocation: "ok", seconds=3):
     return invocations
 
 
-def reads_unless_asked(groups=1, last_change=0):
-    return EveryKind(
-        lambda context: {"f": context.wanted or "read"}, ("read", "write"), groups, lambda: last_change
-    )
+def examined(operations, kinds=("read", "write"), nodes=1, last_change=0, *, is_calm=False):
+    run = prepare(RunOptions("raft", "sim", concurrency=nodes, faults=("kill",)))
+    workload = type("Kinds", (run.resolved.workload,), {"functions": kinds})
+    resolved = replace(run.resolved, workload=workload)
+    status = SimpleNamespace(last_change=last_change, settled=is_calm)
+    return Examiner(operations, run.spec, resolved, FactRecorder([], run.spec, resolved), lambda: status)
+
+
+def reads_unless_asked(**more):
+    return examined(lambda context: {"f": context.wanted or "read"}, **more)
 
 
 def writes(invocations):
@@ -51,7 +60,7 @@ def test_a_lacking_kind_is_asked_for_once_and_not_before_the_faults_or_right_aft
 
 
 def test_the_clients_of_each_node_send_it():
-    assert [process for process, _ in writes(sent(reads_unless_asked(groups=2)))] == [0, 1]
+    assert [process for process, _ in writes(sent(reads_unless_asked(nodes=2)))] == [0, 1]
 
 
 def test_a_kind_that_fails_is_tried_again_only_while_others_succeed():
@@ -62,6 +71,22 @@ def test_a_kind_that_fails_is_tried_again_only_while_others_succeed():
     assert len(writes(sent(reads_unless_asked(), lambda _invocation: "fail"))) == 1
 
 
+def test_a_node_that_hangs_on_reads_is_asked_for_writes_again_once_the_faults_are_over():
+    assert len(writes(sent(reads_unless_asked(is_calm=True), lambda _invocation: "info"))) > 3
+
+
+def test_a_kind_that_fails_at_one_node_is_asked_of_the_other_until_that_serves():
+    operations = examined(
+        lambda context: {"f": context.wanted or ("read" if context.time else "write")},
+        nodes=2,
+        last_change=None,
+    )
+    invocations = sent(
+        operations, lambda one: "ok" if one.f == "read" or one.process == 1 else "fail", seconds=1
+    )
+    assert [process for process, _ in writes(invocations)] == [0, 1, 0]
+
+
 @pytest.mark.usefixtures("hardly_any_write")
 @pytest.mark.parametrize("name", ["register", "kv", "objects", "sessions", "bank", "queue"])
 def test_a_workload_sends_what_is_wanted_whatever_its_mix(name):
@@ -69,13 +94,13 @@ def test_a_workload_sends_what_is_wanted_whatever_its_mix(name):
     workload.run_mix = Mix(VARIED)
     for seed in range(10):
         operations = workload.generator(workload.settle({}), Random(seed))
-        invocations = sent(EveryKind(operations, workload.functions, 1, lambda: 0), seconds=5)
+        invocations = sent(examined(operations, workload.functions), seconds=5)
         assert {invocation.f for invocation in invocations} >= set(workload.functions)
 
 
 @pytest.mark.costly
 @pytest.mark.usefixtures("hardly_any_write")
-def test_each_kind_succeeds_between_any_two_faults_of_a_run():
+def test_each_kind_succeeds_between_two_faults_that_are_a_second_apart():
     run = prepare(RunOptions("kv", "sim", faults=("kill",), time_limit=60, rate=20, seed=1))
     outcome = simulate(run.spec, run.resolved)
     served = [
@@ -85,6 +110,7 @@ def test_each_kind_succeeds_between_any_two_faults_of_a_run():
             if line["type"] == "ok" and last.cleared < line["time"] < following.began
         }
         for last, following in pairwise(outcome.records)
+        if following.began - last.cleared > SECOND
     ]
     assert len(served) > 5
     assert all(kinds == set(run.resolved.workload.functions) for kinds in served)

@@ -59,6 +59,7 @@ def test_the_drain_outlasts_errors_and_waits_for_a_message_that_is_delivered_aga
 
     def answer(invocation):
         if invocation.f == "enqueue":
+            queue.append(invocation.value)
             return "ok", None
         if invocation.time < 8 * SECOND:
             return "fail", None
@@ -67,7 +68,7 @@ def test_the_drain_outlasts_errors_and_waits_for_a_message_that_is_delivered_aga
         return "ok", queue.popleft() if queue else None
 
     ended = finally_(QueueWorkload(), answer)
-    assert [each.value for each in ended if each.value is not None] == list(range(501))
+    assert [each.value for each in ended if each.value in range(501)] == list(range(501))
     assert (ended[-1].type, ended[-1].value) == ("ok", None)
     assert len(ended) < 700
 

@@ -1,6 +1,7 @@
 """Verifier rule for convergence: the last reads of a key all return the newest value.
 
-The last reads are those that begin at least 3 s after the last write and the last fault have ended. A value
+The last reads are those that begin at least 3 s after the last write and the last fault have ended. If the
+clients then pause for that long, only the reads after the pause count. A value
 is not the newest if another write began and was acknowledged after all writes of that value had ended.
 """
 
@@ -60,11 +61,14 @@ def quiet(operations: Sequence[Operation]) -> int | None:
         if isinstance(value, dict) and "id" in value:
             faults[value["id"]] = line.get("time") if value.get("phase") == "end" else None
     every = [*ends, *faults.values()]
-    return (
-        None
-        if None in every
-        else CONVERGENCE_NANOSECONDS + max((each for each in every if each is not None), default=0)
-    )
+    if None in every:
+        return None
+    last_change = idle_from = max((each for each in every if each is not None), default=0)
+    for each in operations:
+        if (each.time or 0) - idle_from >= CONVERGENCE_NANOSECONDS:
+            return each.time
+        idle_from = max(idle_from, each.end_time or 0)
+    return last_change + CONVERGENCE_NANOSECONDS
 
 
 def _old(value: Any, writes: Sequence[Operation]) -> bool:

@@ -103,3 +103,9 @@ def test_replicas_have_three_seconds_after(second, heals):
     result = checked(*PUTS, (second, 1, "get", 5), heals=heals)
     assert result.valid == "unknown"
     assert "so nothing was tested" in result.reason
+
+
+@pytest.mark.parametrize(("last", "is_valid"), [(1, True), (None, False)])
+def test_only_the_reads_after_the_clients_have_paused_are_final(last, is_valid):
+    load = [(0, 0, "put", 1), (2, 1, "get", None), (4, 1, "get", None)]
+    assert checked(*load, (34, 0, "get", 1), (34, 1, "get", last)).valid is is_valid
