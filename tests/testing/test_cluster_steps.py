@@ -215,3 +215,10 @@ def test_any_type_can_be_chosen_if_the_handlers_do_not_tell_which_there_are():
     cluster.drop("anything")
     with pytest.raises(IdleStep, match="drop anything met no message"):
         cluster.check()
+
+
+def test_a_rule_need_not_meet_a_message_that_a_correct_system_never_sends():
+    with Cluster("raft") as cluster:
+        cluster.drop(where=lambda _message: False, if_any=True)
+        cluster.call("write", "x", 1)
+        assert cluster.call("read", "x") == 1

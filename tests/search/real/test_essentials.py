@@ -9,6 +9,7 @@ import pytest
 import splitbrain
 from splitbrain.report.story.build import story_of
 from splitbrain.runner.prepare import RunOptions
+from splitbrain.search.real.essentials import essentials_in
 from splitbrain.search.real.progress import CaseRun, Progress
 from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.space import open_space
@@ -33,7 +34,8 @@ def lengths(case):
 
 
 def ended(space, case, verdict="valid"):
-    result = RunResult(system="store", started="", seed=case.seed, verdict=verdict)
+    had = {"workload": case.workload, "essentials": tuple(essentials_in(case))}
+    result = RunResult(system="store", started="", seed=case.seed, verdict=verdict, **had)
     return CaseRun(case, case.plan(space), result, 1.0)
 
 
@@ -92,6 +94,11 @@ def test_a_pass_needs_a_contest_and_a_variation(store):
     first = replace(first, scenes=tuple(each for each in first.scenes if each.name != "contest"))
     reason = verdict_after(varied, [first, *others])["reason"]
     assert "a contested election, nor one of its `variations`." in reason
+
+
+def test_a_pass_needs_each_listed_workload(store):
+    wider = replace(store, workloads=(*store.workloads, "set"))
+    assert "no run that passed had the workload set." in verdict_after(wider, first_cases(store, 4))["reason"]
 
 
 def test_what_an_undecided_run_had_comes_again(store):

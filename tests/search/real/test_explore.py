@@ -245,7 +245,14 @@ def test_a_search_is_valid_only_if_valid_runs_had_every_fault(outcomes, valid, s
         return CaseRun(
             case,
             case.plan(space),
-            RunResult(system="toy", started="", seed=case.seed, verdict=word, causes=(cause,)),
+            RunResult(
+                system="toy",
+                started="",
+                seed=case.seed,
+                workload=case.workload,
+                verdict=word,
+                causes=(cause,),
+            ),
             1.0,
         )
 
@@ -260,7 +267,7 @@ def test_a_search_repeats_the_remark_of_a_run_with_two_leaders():
     (case,) = cases(space, 1)
     remarks = ["Something else.", Alarm("n1 and n2 were both leader in term 7.")]
     verdict = Verdict(valid=True, reason="", remarks=remarks).to_json()
-    result = RunResult(system="toy", started="", seed=case.seed, verdict="valid")
+    result = RunResult(system="toy", started="", seed=case.seed, workload=case.workload, verdict="valid")
     run = CaseRun(case, case.plan(space), result, 1.0).with_verdict(stored(verdict), 2.0, NO_MARKS)
     assert "both leader in term 7" in printed(verdict_of(space, Progress([run]), 0))["remarks"][0]
 
