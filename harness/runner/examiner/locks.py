@@ -26,6 +26,10 @@ if TYPE_CHECKING:
     from ..read_back import Script
 
 
+def _goes_on(run: OngoingRun) -> bool:
+    return not (run.stopped or run.loop.cut_short)
+
+
 def ask_for_every_lock(run: OngoingRun, send: Callable[[Liftable], None]) -> None:
     """Record the locks that nobody can acquire any more. `send` runs operations to their end."""
     workload = run.workload
@@ -39,7 +43,7 @@ def ask_for_every_lock(run: OngoingRun, send: Callable[[Liftable], None]) -> Non
         for process, lock in workload.ledger.held.items()
     ]
     send(phases(*releases, None))
-    if run.stopped or run.loop.cut_short or not interpreter.is_idle:
+    if not (_goes_on(run) and interpreter.is_idle):
         return
     run.loop.act(interpreter.reconnect())
     began = run.now()
@@ -62,5 +66,5 @@ def ask_for_every_lock(run: OngoingRun, send: Callable[[Liftable], None]) -> Non
             yield {"f": "release", "key": lock}, due
 
     send(Scripts(script, interpreter.concurrency))
-    if owed and not (run.stopped or run.loop.cut_short):
+    if owed and _goes_on(run):
         run.record(lost_locks=Unanswered(tuple(owed), began, run.now()))
