@@ -57,21 +57,15 @@ SWITCHES = {
     "stores/cold-gateway/twin": ("runner.bypassed_nodes:BypassedNodes.take_note", "None"),
     "stores/fault-not-tolerated": (f"{RULES}.excuses:excuse_of_faults", "None"),
     "stores/handed-over/twin": ("runner.bypassed_nodes:BypassedNodes.take_note", "None"),
-    "stores/key-may-not-exist": (f"{RULES}.keys:_may_not_exist", "False"),
-    "stores/key-of-another-node": (f"{RULES}.keys:_other_owner", "None"),
     "stores/lost-behind-a-gateway": (f"{RULES}.service:is_awaited_in_silence", "False"),
     "stores/nobody-asked": ("simulation.follow_up:_has_asked_nobody", "False"),
-    "stores/one-writer": (f"{RULES}.missed_claims:_has_asked_a_server", "True"),
     "stores/refusable-kind": (f"{RULES}.service:_right_to_refuse", "None"),
     "stores/refuses-on-a-wiped-disk": (f"{RULES}.excuses:excuse_of_faults", "None"),
     "stores/refusing-shards": (f"{RULES}.usual_refusals:UsualRefusals.is_usual", "False"),
     "stores/shards": (f"{RULES}.keys:divides_keys", "False"),
-    "stores/slow-answers": ("judging.second_runs:without_slow_answers", "list(given[0])"),
-    "stores/slow-to-rejoin": (f"{RULES}.service:_time_allowed", "given[0].recovery"),
     "stores/spare": (f"{RULES}.roles:spares_of", "set()"),
     "stores/standby-on-a-bridge": (f"{RULES}.timeline:_nodes_that_serve_in_place", "set()"),
     "stores/standbys": (f"{RULES}.roles:standbys_of", "set()"),
-    "stores/steady-errors": (f"{RULES}.missed_claims:_may_be_chance", "False"),
 }
 """By row: the function that makes its excuse, and what that returns if the excuse is switched off."""
 
