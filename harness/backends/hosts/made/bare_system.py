@@ -24,7 +24,18 @@ LIBRARIES = (
     "lib/*/security/pam_permit.so",
     *(
         f"lib/*/xtables/libxt_{name}.so"
-        for name in ("standard", "tcp", "udp", "NFQUEUE", "statistic", "length", "u32")
+        for name in (
+            "standard",
+            "tcp",
+            "udp",
+            "NFQUEUE",
+            "statistic",
+            "length",
+            "u32",
+            "addrtype",
+            "owner",
+            "recent",
+        )
     ),
 )
 
