@@ -106,7 +106,7 @@ def test_a_simulated_run_is_shrunk_into_its_own_directory_and_repeated_to_the_by
         "run", "kv", "--on", "sim", "--bug", "ack-before-sync", "--rate", 30, "--seed", 5, "--time-limit", 9
     )
     assert first.code == 1
-    second = splitbrain("replay", first.run)
+    second = splitbrain("replay", first.run, "--once")
     assert second.code == 1
     assert (second.run / "history.jsonl").read_bytes() == (first.run / "history.jsonl").read_bytes()
     traces = [read_record(RunDirectory(run)).outcome.trace for run in (first.run, second.run)]
@@ -116,9 +116,9 @@ def test_a_simulated_run_is_shrunk_into_its_own_directory_and_repeated_to_the_by
     write_record(
         RunDirectory(first.run), replace(record, outcome=replace(record.outcome, trace="of older code"))
     )
-    assert "the code has changed since" in splitbrain("replay", first.run).err
+    assert "the code has changed since" in splitbrain("replay", first.run, "--once").err
     write_record(RunDirectory(first.run), replace(read_record(RunDirectory(first.run)), python="3.9.2"))
-    assert "recorded with Python 3.9, and this is" in splitbrain("replay", first.run).err
+    assert "recorded with Python 3.9, and this is" in splitbrain("replay", first.run, "--once").err
     shrunk = splitbrain("shrink", first.run, "--runs", 150)
     assert shrunk.code == 1
     assert (first.run / "shrunk-LIN.json").exists()

@@ -4,7 +4,9 @@ Each command is given the same made-up results, at the place where it would make
 """
 
 import datetime as dt
+from contextlib import closing
 from dataclasses import dataclass, field
+from itertools import cycle
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -107,10 +109,9 @@ def every_crash(defect, _monkeypatch, _folder):
 
 def real_runs(defect):
     space = real_space.open_space(RunOptions("kv", on="local", faults=(), bugs=defect.bugs))
-    cases = [
-        RealCase(run.seed, space.workloads[0], next(iter(space.rooms)), {}, False) for run in defect.runs
-    ]
-    case_runs = [CaseRun(case, None, run, 1.0) for case, run in zip(cases, defect.runs, strict=True)]
+    runs = [replace(run, workload=name) for run, name in zip(defect.runs, cycle(space.workloads))]
+    size = next(iter(space.rooms))
+    case_runs = [CaseRun(RealCase(run.seed, run.workload, size, {}, False), None, run, 1.0) for run in runs]
     return space, Progress(case_runs, interrupted=defect.is_interrupted)
 
 
@@ -180,13 +181,13 @@ def bisect(defect, monkeypatch, _folder):
     """The second of two commits fails. Naming it clears the first one, whose runs have the defect."""
     checked_out = []
 
-    def results(_task, numbers, _jobs):
+    def results(numbers):
         for number in numbers:
             run = defect.run(number)
             fails = checked_out[-1] == "2"
             yield number, Shown("lost", ("LIN",)) if fails else Shown(objection=run.reason, run=run)
 
-    monkeypatch.setattr(bisect_search, "results", results)
+    monkeypatch.setattr(bisect_search.Bisection, "_results", lambda *given: closing(results(given[-1])))
     trials = SimpleNamespace(tree=SimpleNamespace(check_out=checked_out.append))
     suspects = Suspects("0", [Commit("1", ("0",)), Commit("2", ("1",))])
     bisection = bisect_search.Bisection(
