@@ -115,6 +115,9 @@ class Endpoints(Placement):
 
     def write(self, message: Mapping[str, Any]) -> None:
         """Take an order that is meant for an agent: report the nodes as up, or run a command on a thread."""
+        if "ping" in message:
+            self.cluster.heard(HERE, {"pong": True})
+            return
         if "open" in message:
             probes = {name: fault for name, fault in self._commands.items() if fault.probe is not None}
             self._baseline = ProbeBaseline(probes, self._shell(next(iter(self._endpoints))), self._is_closing)
