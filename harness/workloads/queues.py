@@ -159,7 +159,11 @@ class Drain(Operations):
     def _after_message(self, message: str, now: int) -> Generator:
         self.deliveries[message] += 1
         last_new = now if self.deliveries[message] == 1 else self.last_new_message
-        is_stuck = self.deliveries[message] >= MIN_REPEATS_OF_A_BLOCKER and self._is_over(
-            now - last_new - STUCK_AFTER
+        silence = now - last_new - STUCK_AFTER
+        is_blocked = self.deliveries[message] >= MIN_REPEATS_OF_A_BLOCKER and silence >= self.patience
+        # At full speed, the wait for a missing message would fill the history with repeats.
+        not_before = now + round(RETRY_SECONDS * SECOND) if is_blocked else 0
+        is_stuck = is_blocked and self._is_over(silence)
+        return replace(
+            self, last_message=now, not_before=not_before, drained=is_stuck, last_new_message=last_new
         )
-        return replace(self, last_message=now, not_before=0, drained=is_stuck, last_new_message=last_new)

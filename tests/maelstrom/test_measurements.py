@@ -84,7 +84,7 @@ def test_no_update_follows_the_last_fault_where_nodes_must_converge(program, wor
         RunOptions(program("pass"), workload=workload, faults=("partition",), time_limit=20)
     ).spec.plan
     last = plan.faults[-1]
-    assert (last.at + last.lasts == pytest.approx(20) and plan.recovery == 0) is quiet
+    assert (last.planned_end == pytest.approx(20) and plan.recovery == 0) is quiet
 
 
 def test_faults_come_as_often_as_asked(program):
