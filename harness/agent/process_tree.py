@@ -35,7 +35,10 @@ REAPED_PAGE_FAULTS = 6
 WAIT_STATUS = 47
 """The place of `exit_code`, counted likewise."""
 
-CRASH_SIGNALS = (signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGABRT)
+# By name, since Windows has no SIGBUS, and a report imports this module there.
+CRASH_SIGNALS = {
+    each for each in signal.Signals if each.name in ("SIGSEGV", "SIGBUS", "SIGILL", "SIGFPE", "SIGABRT")
+}
 """The signals that show a crash. A JVM handles the first four itself, and aborts if it can't go on."""
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
