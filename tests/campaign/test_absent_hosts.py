@@ -12,7 +12,7 @@ from splitbrain.campaign.plan_reader import read_plan
 from splitbrain.campaign.real import Searches
 from splitbrain.main import main
 
-PLAN = 'runs = 3\n[[tests]]\nsystem = "kv"\non = "ssh"\nfaults = "none"\nhosts = {}\n'
+PLAN = 'runs = 3\n[[tests]]\nsystem = "kv"\non = "ssh"\nfaults = "none"\nworkload = "kv"\nhosts = {}\n'
 
 
 @pytest.fixture(autouse=True)

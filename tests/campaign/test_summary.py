@@ -37,6 +37,8 @@ STALE = ({"kind": "LIN", "summary": "stale", "evidence": {}},)
 BOTH = (STALE[0], {"kind": "LIVE", "summary": "silent", "evidence": {}})
 LOST_ID, STALE_ID = (fingerprint("raft", violations_of(each)).id for each in (LOST, STALE))
 VALID = {"verdict": "valid"}
+ON_REGISTERS = {**VALID, "workload": "register"}
+LOCAL_REGISTERS = 'on = "local"\nworkload = "register"\n'
 
 
 @pytest.fixture
@@ -346,13 +348,20 @@ def test_a_test_is_unknown_when_explore_would_call_its_runs_too_few(conclude, ru
     [({"tested": ("pause",)}, 0), ({"tested": ()}, 2), ({"tested": (), "left_out": ("pause",)}, 0)],
 )
 def test_a_real_test_passes_only_if_each_fault_was_in_a_run_that_passed(conclude, second, code):
-    runs = {**VALID, "tested": ("kill",)}, {**VALID, **second}
-    assert conclude(*runs, plan='on = "local"\nfaults = "kill,pause"')["exit_code"] == code
+    runs = {**ON_REGISTERS, "tested": ("kill",)}, {**ON_REGISTERS, **second}
+    assert conclude(*runs, plan=f'{LOCAL_REGISTERS}faults = "kill,pause"')["exit_code"] == code
+
+
+@pytest.mark.costly
+def test_a_real_test_passes_only_if_each_workload_was_in_a_run_that_passed(conclude):
+    summary = conclude(ON_REGISTERS, plan='on = "local"\nfaults = "none"')
+    assert summary["exit_code"] == 2
+    assert "none that passed had the workload kv, " in summary["tests"][0]["too_few"]
 
 
 @pytest.mark.costly
 @pytest.mark.parametrize(
-    ("plan", "run"), [('on = "local"\nfaults = "none"\n', VALID), ('bug = "forget-vote"\n', LOST)]
+    ("plan", "run"), [(f'{LOCAL_REGISTERS}faults = "none"\n', ON_REGISTERS), ('bug = "forget-vote"\n', LOST)]
 )
 def test_real_runs_and_those_that_showed_their_seeded_bug_are_never_too_few(conclude, plan, run):
     assert conclude(run, plan=plan)["tests"][0]["too_few"] == ""
@@ -460,7 +469,7 @@ def test_findings_are_summed_up_as_they_are_listed(conclude, tmp_path):
 def test_outages_are_counted_over_the_night_and_are_a_finding_that_can_be_marked(tmp_path):
     store = tmp_path / "store"
     (tmp_path / "night.toml").write_text(
-        "runs = 9\n" + '[[tests]]\nsystem = "raft"\non = "local"\nfaults = "none"\n' * 2
+        "runs = 9\n" + f'[[tests]]\nsystem = "raft"\n{LOCAL_REGISTERS}faults = "none"\n' * 2
     )
     opened = open_campaign(tmp_path / "night.toml", store, NOW)
     with CampaignJournal(opened.folder) as journal:
@@ -471,7 +480,7 @@ def test_outages_are_counted_over_the_night_and_are_a_finding_that_can_be_marked
                 journal.append(
                     replace(run, verdict="unknown", causes=("did-not-serve",), where=f"raft/{number}")
                 )
-                run = replace(run, verdict="valid", is_follow_up=True)
+                run = replace(run, verdict="valid", is_follow_up=True, workload="register")
             journal.append(run)
     schedule = Schedule(opened.tests, opened.plan, 1, 1, monotonic)
     summary = printed(finish(opened, schedule, new_baseline=False, tell=print))
