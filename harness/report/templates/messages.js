@@ -2,8 +2,9 @@
 function stretchAround(frame, second) {
   const times = [...frame.shadowRoot.querySelectorAll("line.grid")].map((line) => (
     { y: line.y1.baseVal.value, second: parseFloat(line.nextElementSibling.textContent) }));
-  const before = times.findLast((each) => each.second <= second) ?? times[0];
-  const after = times.find((each) => each.second > second);
+  const labelled = second + 0.00005; // the axis rounds its times, so a moment's own label may lie after it
+  const before = times.findLast((each) => each.second <= labelled) ?? times[0];
+  const after = times.find((each) => each.second > labelled);
   const last = times.at(-1);
   return { frame, top: before.y, bottom: after?.y ?? last.y + 46, distance: Math.max(second - before.second, (after?.second ?? second) - second) };
 }
