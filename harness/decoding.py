@@ -21,7 +21,7 @@ SAMPLE_BYTES = 1024
 """How much of the deciding line is looked at."""
 _NOT_ASCII = bytes(range(128, 256))
 _WORD_IN_UTF8 = (
-    rb"(?<![\x80-\xff])(?:[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3})++"
+    rb"(?<![\x80-\xff])(?>(?:[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3})+)"
     rb"(?![\x80-\xff])"
 )
 _LETTER = rb"(?!\xef\xbb\xbf)[\xc2-\xff]"

@@ -34,24 +34,25 @@ if TYPE_CHECKING:
     from .names import Unclear
     from .source import Block
 
-STRING = r'"(?:[^"\\\n]++|\\.)*+"'
+# Groups repeat as `(?>(?:...)*)`, since Python before 3.11.5 matches `(?:...)*+` wrongly.
+STRING = r'"(?>(?:[^"\\\n]++|\\.)*)"'
 MAX_BRACKETS = 6
 """Spaces are seen to be inside so many levels of brackets. The bound keeps an unclosed bracket cheap."""
 
 
 def _bracketed(levels: int) -> str:
     inner = f"|{_bracketed(levels - 1)}" if levels > 1 else ""
-    return rf'[\[{{(](?:[^\[\]{{}}()"\\\n]++|\\.|{STRING}{inner})*+[\]}})]'
+    return rf'[\[{{(](?>(?:[^\[\]{{}}()"\\\n]++|\\.|{STRING}{inner})*)[\]}})]'
 
 
 VALUE = (
     r"""[^\s"'\[{(]*+(?=\s(?![0-9]))"""  # most values, for which the rest would say the same
     rf"|{STRING}(?=[,;)\]}}])"
-    rf"|(?:{STRING}|'[^'\n]*+'(?![^\s,;)\]}}])|[0-9]++[-/.][0-9]++[-/.][0-9]++ (?=[0-9][0-9]?:[0-9]))?+"
-    rf"(?:[^\s\[{{(]++|{_bracketed(MAX_BRACKETS)}|\S)*+"
+    rf"|(?>(?:{STRING}|'[^'\n]*+'(?![^\s,;)\]}}])|[0-9]++[-/.][0-9]++[-/.][0-9]++ (?=[0-9][0-9]?:[0-9]))?)"
+    rf"(?>(?:[^\s\[{{(]++|{_bracketed(MAX_BRACKETS)}|\S)*)"
 )
 PAIR = re.compile(rf"(?<![\w.-])-*+([^\W\d][\w.-]*+)=({VALUE})")
-SEPARATOR = re.compile(r"(?:[\s|,;()\[\]{}@]|[-=]>|\s-\s)*+")
+SEPARATOR = re.compile(r"(?>(?:[\s|,;()\[\]{}@]|[-=]>|\s-\s)*)")
 MAY_BE_JSON = re.compile(r'["\[{]|(?:-?[0-9][0-9.]*+(?:[eE][+-]?[0-9]+)?|true|false|null)$')
 INTEGER = re.compile(r"[1-9][0-9]{0,98}")
 SPECIAL = {
@@ -159,8 +160,8 @@ class UsualNames:
                     self._names.insert(place, name)
                 place = self._names.index(name) + 1
         # A group has the equals sign too, which tells an empty value from a missing one.
-        pairs = (rf"(?:{re.escape(name)}(=(?>{VALUE}))(?<!,)(?:[ \t\r]++|$))?+" for name in self._names)
-        unmarked_prefix = rf"(?![^\S\n]*+(?:{COMMENT}))(?:[^=\n#;}}]*[ \t](?<!// ))?+"
+        pairs = (rf"(?>(?:{re.escape(name)}(=(?>{VALUE}))(?<!,)(?:[ \t\r]++|$))?)" for name in self._names)
+        unmarked_prefix = rf"(?![^\S\n]*+(?:{COMMENT}))(?>(?:[^=\n#;}}]*[ \t](?<!// ))?)"
         self._pattern = rf"(?m)^(?:{unmarked_prefix}{''.join(pairs)}|.*)\n"
 
     def texts_in(
