@@ -260,7 +260,7 @@ class Brittle(Property):
 
     name = "brittle"
     summary = "raises on some histories"
-    every = 97
+    every = 61
 
     def check(self, run):
         return [] if len(run.operations) % self.every else [1 / 0]
