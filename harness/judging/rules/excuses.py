@@ -81,7 +81,10 @@ def apply_excuses(facts: Facts, findings: Iterable[Finding]) -> list[Objection]:
 
 
 def _decide(facts: Facts, charge: Charge) -> Objection:
-    excuse = excuse_of_the_rig(facts, charge.grounds) or _excuse_for(facts, charge.grounds) or charge.excuse
+    grounds = charge.grounds
+    # A node that loops on its damaged disk also counts as down, but the damage is the better explanation.
+    of_exit = charge.excuse if isinstance(grounds, Exit) else None
+    excuse = excuse_of_the_rig(facts, grounds) or of_exit or _excuse_for(facts, grounds) or charge.excuse
     if excuse is None:
         return charge.violation
     return Doubt(
