@@ -23,7 +23,7 @@ from ..support.random_streams import advance, draw, new_stream
 from .base import Operations
 from .lone_writes import with_lone_writes
 from .mix import QUIET_FACTOR, Leaning, Mix
-from .unusual_keyed import with_unusual_keyed
+from .unusual_keyed import WRITES, with_unusual_keyed
 
 LEAST_SHARE = 0.055
 """No kind of write becomes rarer than this among many reads, since a run has to try each under a fault."""
@@ -97,13 +97,13 @@ class KeyedOperations(Operations):
             following = self._with(self.live, self.numbered, self.issued + 1, stream)
             return context.invocation(self.vocabulary.read, name), following
         position = (bits >> 16) % len(self.live)
-        key = self.live[position]
         bounds = self.bounds
         if self.leaning is not None:
             bounds = _leaning(bounds, self.leaning.factor(self.issued))
         kind = self.vocabulary.kinds[bisect_right(bounds, (bits >> 32) % bounds[-1])]
         if context.wanted is not None:
-            kind = next((other for other in self.vocabulary.kinds if other.f == context.wanted), kind)
+            kind, position = self._wanted(context.wanted, kind, position)
+        key = self.live[position]
         if key.known is None and kind.f in self.vocabulary.needs_value:
             f = self.vocabulary.read
             value = None
@@ -118,6 +118,20 @@ class KeyedOperations(Operations):
             numbered += 1
         live = (*self.live[:position], successor, *self.live[position + 1 :])
         return context.invocation(f, key.name, value), self._with(live, numbered, self.issued + 1, stream)
+
+    def _wanted(self, f: str, drawn: Kind, position: int) -> tuple[Kind, int]:
+        """Return the kind that the examiner asks for, and the position of a live key that it can be sent to.
+
+        Among many reads, no live key may have a value to compare with. Then a write has to come first.
+        """
+        kinds = self.vocabulary.kinds
+        kind = next((other for other in kinds if other.f == f), drawn)
+        if kind.f not in self.vocabulary.needs_value or self.live[position].known is not None:
+            return kind, position
+        known = next((at for at, key in enumerate(self.live) if key.known is not None), None)
+        if known is None:
+            return next((other for other in kinds if other.f in WRITES), kind), position
+        return kind, known
 
     def after(self, done: Completion) -> Generator:
         """Learn a live key's value from an operation that was ok and took effect."""

@@ -14,7 +14,9 @@ from splitbrain.runner.fact_recorder import FactRecorder
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.simulate import simulate
 from splitbrain.systems.contract import SECOND
+from splitbrain.workloads.keyed import keyed_operations
 from splitbrain.workloads.mix import VARIED, Leaning, Mix
+from splitbrain.workloads.register import VOCABULARY
 
 
 @pytest.fixture
@@ -34,11 +36,11 @@ def sent(generator, outcome=lambda _invocation: "ok", seconds=3):
     return invocations
 
 
-def examined(operations, kinds=("read", "write"), nodes=1, last_change=0, *, is_calm=False):
+def examined(operations, kinds=("read", "write"), nodes=1, last_change=0, *, is_calm=False, status=None):
     run = prepare(RunOptions("raft", "sim", concurrency=nodes, faults=("kill",)))
     workload = type("Kinds", (run.resolved.workload,), {"functions": kinds})
     resolved = replace(run.resolved, workload=workload)
-    status = SimpleNamespace(last_change=last_change, settled=is_calm)
+    status = status or SimpleNamespace(last_change=last_change, settled=is_calm)
     return Examiner(operations, run.spec, resolved, FactRecorder([], run.spec, resolved), lambda: status)
 
 
@@ -57,6 +59,16 @@ def writes(invocations):
 def test_a_lacking_kind_is_asked_for_once_and_not_before_the_faults_or_right_after_one():
     assert writes(sent(reads_unless_asked())) == [(0, 0.4)]
     assert writes(sent(reads_unless_asked(last_change=None))) == []
+
+
+def test_a_volley_of_short_faults_does_not_put_it_off():
+    status = SimpleNamespace(last_change=0, settled=False)
+
+    def read_and_strike(context):
+        status.last_change = context.time
+        return {"f": context.wanted or "read"}
+
+    assert writes(sent(examined(read_and_strike, status=status), seconds=1))[0] == (0, 0.4)
 
 
 def test_the_clients_of_each_node_send_it():
@@ -96,6 +108,16 @@ def test_a_workload_sends_what_is_wanted_whatever_its_mix(name):
         operations = workload.generator(workload.settle({}), Random(seed))
         invocations = sent(examined(operations, workload.functions), seconds=5)
         assert {invocation.f for invocation in invocations} >= set(workload.functions)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_wanted_cas_gets_a_key_with_a_value(seed):
+    operations = keyed_operations(VOCABULARY, keys=50, operations_per_key=300, revisit=0, random=Random(seed))
+    context = gen.Context.start(1, draw=0)._replace(wanted="cas")
+    write, operations = operations.op(context)
+    operations = operations.update(context, gen.Completion(write, "ok", write.value, 1))
+    cas, _ = operations.op(context)
+    assert (write.f, cas.f, cas.key, cas.value[0]) == ("write", "cas", write.key, write.value)
 
 
 @pytest.mark.costly

@@ -31,6 +31,8 @@ long windows.
 @dataclass
 class _Debt:
     since: int
+    """Only an operation that is sent from then on can pay it."""
+    unsent_since: int
     sent: int | None = None
     asked: int = 0
     """When the workload was last asked for this kind. It may have sent another."""
@@ -50,8 +52,14 @@ class Debts:
         return any(self._owed)
 
     def owe_everything(self, since: int) -> None:
-        """Let each node owe each kind, because a fault began or ended."""
-        self._owed = [{kind: _Debt(since) for kind in self._kinds} for _ in self._owed]
+        """Let each node owe each kind, because a fault began or ended.
+
+        A kind that is still unsent keeps its turn. Otherwise a volley of short faults would put it off for
+        ever.
+        """
+        for owed in self._owed:
+            unsent = {kind: debt.unsent_since for kind, debt in owed.items() if debt.sent is None}
+            owed.update({kind: _Debt(since, unsent.get(kind, since)) for kind in self._kinds})
 
     def due(self, node: int, now: int, *, is_calm: bool) -> str | None:
         """Return the kind that a node should be asked for now, if any.
@@ -62,7 +70,7 @@ class Debts:
 
         def is_due(debt: _Debt) -> bool:
             if debt.sent is None:
-                return now >= debt.since + self._interval
+                return now >= debt.unsent_since + self._interval
             return now >= debt.sent + self._interval and (is_calm or self._last_success[node] > debt.sent)
 
         due = {kind: debt.asked for kind, debt in self._owed[node].items() if is_due(debt)}
@@ -88,4 +96,4 @@ class Debts:
         """Let each node owe the kind of an operation that was not served."""
         if done.invocation.f in self._kinds and not was_served(done.type, done.error):
             for owed in self._owed:
-                owed.setdefault(done.invocation.f, _Debt(done.time))
+                owed.setdefault(done.invocation.f, _Debt(done.time, done.time))
