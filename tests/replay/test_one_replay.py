@@ -65,7 +65,7 @@ def test_a_bug_that_has_only_become_rarer_is_found_by_every_kind_of_replay(split
     options = ("--on", "sim", "--faults", "kill:for=0.3:off=1", "--time-limit", 8, "--rate", 10, "--seed", 1)
     failed = splitbrain("run", f"{source}:Late", *options)
     assert failed.code == 1
-    source.write_text(LATE_LOG.format(delay=0.03))
+    source.write_text(LATE_LOG.format(delay=0.005))
     once = splitbrain("replay", failed.run, "--once")
     assert once.code == 0
     assert "One pass does not show" in once.err

@@ -15,14 +15,16 @@ from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
+from ...faults.kinds.process import Kill, PowerCut
+from ...faults.plan import Trigger
 from ...simulation.edits import with_faults
 from ...simulation.recorded_scenario import NODE, ScenarioEvent, crash_name, override_name
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ...faults.plan import PlannedFault
-    from ...spec.run_spec import RunSpec
+    from ...spec.run_spec import RunSpec, ScriptedOperation
 
 ORDERING_GAP_NANOSECONDS = 1_000
 """The least time between two instants, which keeps their order."""
@@ -60,6 +62,8 @@ CHANGES_ALL_FAULTS = 0.3
 """The chance that all triggered faults get another length or occurrence, and not only one."""
 OCCURRENCE_STEPS = (-2, -1, -1, 1, 1, 2)
 """By how many occurrences a trigger moves. The nearest are the most likely to meet the same situation."""
+AIMED_OPERATIONS = 3
+"""An aimed crash may follow the answer to any of so many operations before it."""
 
 
 def near(case: RunSpec, number: int) -> RunSpec:
@@ -95,6 +99,8 @@ class Variation(NamedTuple):
     """For each entry of `lengths`, what is added to the number of the occurrence that it waits for."""
     seed_offset: int = 0
     """Added to all other seeds: those of latencies, fault targets and torn writes."""
+    aim: int = 0
+    """Unless it is 0, a seed that decides which crashes at fixed times wait for an answer instead."""
 
 
 class Neighbourhood:
@@ -163,13 +169,16 @@ class Neighbourhood:
             )
             for override, (length, shift) in zip(case.overrides, changes, strict=True)
         ]
+        operations = case.operations and tuple(replace(each, at=moved[each.at]) for each in case.operations)
+        if variation.aim:
+            random = Random(variation.aim)
+            faults = [_aimed(fault, operations or (), random) for fault in faults]
         duration = moved[_nanoseconds(case.plan.duration)] / SECOND
         return replace(
             case,
             seed=case.seed + variation.seed_offset,
             environment=replace(case.environment, draws=dict(zip(case.names, variation.seeds, strict=True))),
-            operations=case.operations
-            and tuple(replace(operation, at=moved[operation.at]) for operation in case.operations),
+            operations=operations,
             plan=replace(
                 case.plan,
                 seed=case.plan.seed + variation.seed_offset,
@@ -254,6 +263,18 @@ class Neighbourhood:
         return variation._replace(
             times=tuple(accumulate(bounded, lambda last, time: max(time, last + ORDERING_GAP_NANOSECONDS)))
         )
+
+
+def _aimed(fault: PlannedFault, operations: Sequence[ScriptedOperation], random: Random) -> PlannedFault:
+    """Let a crash at a fixed time follow an answer at once: the next one, or that to a recent operation.
+
+    A change may leave a bug only a few milliseconds after an answer, which shifted times would hardly hit.
+    """
+    if fault.when is not None or fault.fault not in (Kill.name, PowerCut.name) or random.random() < 0.5:
+        return fault
+    earlier = [each.at / SECOND for each in operations if each.at / SECOND < fault.instant]
+    after = random.choice([*earlier[-AIMED_OPERATIONS:], fault.instant])
+    return replace(fault, at=None, when=Trigger("answer", after=after))
 
 
 def _nanoseconds(seconds: float) -> int:

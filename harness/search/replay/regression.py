@@ -70,6 +70,8 @@ MIN_FOLLOWED_SHARE = 0.6
 """Share of recorded steps that counts as reaching the scenario. A fix changes the steps after it."""
 CALM_SECONDS = 5.0
 """The length of a run without faults that shows whether the system still serves."""
+AIMED_SHARE = 0.2
+"""The share of new variations in which crashes wait for an answer."""
 BEST_RUNS_KEPT = 8
 """Number of best runs that are varied further."""
 
@@ -331,12 +333,12 @@ class _Search:
             self._to_beat = last.following.share
             return aligned
         self._to_beat = -1.0
-        variation = random.choice(self.best).variation
+        variation = random.choice(self.best).variation._replace(aim=0)
         if random.random() < 0.5:
             variation = self._around.reseeded(random.choice((variation, self._around.recorded)), random)
         while variation in self._seen:
             variation = self._around.varied(variation, random)
-        return variation
+        return variation._replace(aim=random.getrandbits(31)) if random.random() < AIMED_SHARE else variation
 
     def _following(self, case: RunSpec, outcome: SimulatedOutcome) -> Following:
         return following(case, outcome, self._replayed.scenario, self._replayed.effects)
