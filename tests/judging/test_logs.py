@@ -27,7 +27,8 @@ def logged(folder, system, **logs):
 
 def test_each_forbidden_pattern_is_one_violation_with_its_line(tmp_path):
     first = b"up\n\xff\n\x1b[31mpanic\x1b[0m: lost\npanic: again\n"
-    [check] = check_logs(Strict, logged(tmp_path, Strict, n1=first, n2=b"panic: too\nassertion 7 failed"))
+    lines = logged(tmp_path, Strict, n1=first, n2=b"panic: too\nassertion 7 failed")
+    [check] = check_logs(Strict, lines, Strict.forbidden_in_logs)
     assert check.valid is False
     assert [violation.summary.split(" The adapter")[0] for violation in check.violations] == [
         "n1 logged `panic: lost` (line 3 of nodes/n1/node.log).",
@@ -37,7 +38,14 @@ def test_each_forbidden_pattern_is_one_violation_with_its_line(tmp_path):
 
 def test_an_adapter_with_patterns_is_held_to_those_alone(tmp_path):
     lines = logged(tmp_path, Strict, n1=b"Traceback (most recent call last):\n")
-    assert ([check.valid for check in check_logs(Strict, lines)], [*remarks_on_logs(lines)]) == ([True], [])
+    [check] = check_logs(Strict, lines, Strict.forbidden_in_logs)
+    assert (check.valid, [*remarks_on_logs(lines)]) == (True, [])
+
+
+def test_a_pattern_that_was_added_after_the_run_does_not_pass_unseen():
+    [check] = check_logs(Strict, (), searched=("panic:",))
+    assert check.valid == "unknown"
+    assert r"`assertion \d+ failed`" in check.reason
 
 
 @pytest.mark.parametrize(
@@ -52,7 +60,7 @@ def test_an_adapter_with_patterns_is_held_to_those_alone(tmp_path):
 )
 def test_without_patterns_a_sign_of_a_crash_is_only_a_remark(tmp_path, line, remarks):
     lines = logged(tmp_path, object, n1=line, n2=line)
-    assert (check_logs(object, lines), len([*remarks_on_logs(lines)])) == ([], remarks)
+    assert (check_logs(object, lines, ()), len([*remarks_on_logs(lines)])) == ([], remarks)
 
 
 def test_an_adapter_in_toml_names_patterns_too(tmp_path):
