@@ -14,7 +14,6 @@ Exit code 1 if a row fails.
 from __future__ import annotations
 
 import argparse
-import os
 import re
 import subprocess
 import sys
@@ -40,6 +39,7 @@ from checks import (
 )
 from compare import OURS, Used, package, run
 from made_up_stores import OWN_STORES, STORES
+from splitbrain.support.resources import workers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -138,7 +138,7 @@ def main() -> int:
     )
     parser.add_argument("releases", nargs="+", metavar="COMMAND")
     parser.add_argument("--only", default="", help="a pattern for the rows, such as 'bank 2 broken'")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="checks at a time")
+    parser.add_argument("--jobs", type=int, default=workers(), help="checks at a time")
     parser.add_argument("--verbose", action="store_true", help="print every row")
     asked = parser.parse_args()
     chosen = [case for case in cases() if re.search(asked.only, case.name)]

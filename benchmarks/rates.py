@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import argparse
 import math
-import os
 import resource
 import subprocess
 import sys
@@ -32,6 +31,7 @@ from splitbrain.campaign.matrix.summary import summarise
 from splitbrain.campaign.matrix.targets import targets
 from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
+from splitbrain.support.resources import workers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -97,7 +97,7 @@ def main() -> int:
     parser.add_argument("systems", nargs="*", metavar="SYSTEM")
     parser.add_argument("--tries", type=int, default=20)
     parser.add_argument("--seeds", type=int, default=1000, help="that a try may take")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    parser.add_argument("--jobs", type=int, default=workers())
     parser.add_argument("--results", type=Path, default=Path("rates.jsonl"))
     parser.add_argument("--beside", type=Path, metavar="COMMAND", help="of another installation")
     asked = parser.parse_args()

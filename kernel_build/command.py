@@ -16,10 +16,12 @@ from concurrent.futures import Future, ProcessPoolExecutor, ThreadPoolExecutor, 
 from contextlib import suppress
 from functools import cached_property
 from hashlib import sha256
+from importlib import import_module
 from importlib.metadata import version
 from multiprocessing import get_all_start_methods, get_context
 from pathlib import Path
 from runpy import run_path
+from types import ModuleType
 from typing import TYPE_CHECKING
 
 from setuptools import Extension
@@ -38,6 +40,9 @@ FLAGS = ["-O1", "-g0", "-fwrapv", "-w"]
 
 DIRECTIVES = "language_level=3,annotation_typing=False,auto_pickle=False,binding=False"
 """For whole modules. Cython's own reading of annotations would refuse a subclass of `int` or `str`."""
+
+JOB_MEGABYTES = 400
+"""What Cython and the C compiler need together, for the largest module."""
 
 GC_THRESHOLD = 200_000
 """Cython makes large trees and little garbage. By default, Python looks for it after every 700 objects."""
@@ -111,6 +116,15 @@ def extensions(folders: Mapping[str, Path]) -> list[Extension]:
     """Return an extension module for each package that has kernels."""
     tree = Tree(folders)
     return [Kernels(package, tree, kernels) for package, kernels in tree.kernels().items()]
+
+
+def _jobs_within_budget(source: Path) -> int:
+    """Return how many modules may be compiled at once, by the budget of all other pools."""
+    # The packages themselves can't be imported before they are installed, so empty ones stand in for them.
+    for name, folder in (("source", source), ("source.support", source / "support")):
+        sys.modules[name] = ModuleType(name)
+        sys.modules[name].__path__ = [str(folder)]
+    return int(import_module("source.support.resources").workers(megabytes=JOB_MEGABYTES))
 
 
 def _tell(message: str) -> None:
@@ -191,7 +205,7 @@ class BuildKernels(build_ext):
             folder.mkdir(exist_ok=True)
             folders.append(folder)
             arguments.append(extension.write(folder))
-        jobs = min(os.cpu_count() or 1, len(missing))
+        jobs = min(_jobs_within_budget(Path(self.distribution.package_dir["splitbrain"])), len(missing))
         # Cython takes longer to warm up than to translate a module, so its processes are used again.
         # They are forked, since a spawned one would run setup.py once more.
         with ProcessPoolExecutor(jobs, get_context("fork")) as cython, ThreadPoolExecutor(jobs) as compilers:
