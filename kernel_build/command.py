@@ -118,8 +118,9 @@ def extensions(folders: Mapping[str, Path]) -> list[Extension]:
     return [Kernels(package, tree, kernels) for package, kernels in tree.kernels().items()]
 
 
-def _jobs_within_budget(source: Path) -> int:
+def _jobs_within_budget() -> int:
     """Return how many modules may be compiled at once, by the budget of all other pools."""
+    source = Path(__file__).parents[1] / "harness"
     # The packages themselves can't be imported before they are installed, so empty ones stand in for them.
     for name, folder in (("source", source), ("source.support", source / "support")):
         sys.modules[name] = ModuleType(name)
@@ -205,7 +206,7 @@ class BuildKernels(build_ext):
             folder.mkdir(exist_ok=True)
             folders.append(folder)
             arguments.append(extension.write(folder))
-        jobs = min(_jobs_within_budget(Path(self.distribution.package_dir["splitbrain"])), len(missing))
+        jobs = min(_jobs_within_budget(), len(missing))
         # Cython takes longer to warm up than to translate a module, so its processes are used again.
         # They are forked, since a spawned one would run setup.py once more.
         with ProcessPoolExecutor(jobs, get_context("fork")) as cython, ThreadPoolExecutor(jobs) as compilers:
