@@ -34,6 +34,11 @@ def steered(fault: type[Fault], system: type[System], name: str) -> type[Fault]:
         UsageError: the system has no such role, or the fault can't be aimed at links.
     """
     target, fixed, _ = read_steering(name)
+    chooses_links = [key for key in CHOOSE_LINKS if key in fixed]
+    if "/" in target and chooses_links:
+        raise UsageError(f"{name}: two roles choose the links already, so leave out `{chooses_links[0]}`.")
+    # Without a target, a fault of the links would hit all nodes, and so have no direction.
+    keeps_drawn_target = target in system.roles or issubclass(fault, LinkFault)
     if "/" in target or target in system.roles:
         fault = _at_roles(fault, system, target)
         target = ""
@@ -48,8 +53,9 @@ def steered(fault: type[Fault], system: type[System], name: str) -> type[Fault]:
                 f"{name}: {system.name} has no role or target {target!r}{meant(target, known)}; it has "
                 f"{', '.join(known)}."
             )
-        if target or fixed.keys() & {*CHOOSE_LINKS}:  # the fault's own choice of links could contradict them
-            return Draw(target or None, {key: drawn[key] for key in drawn if key not in CHOOSE_LINKS} | fixed)
+        if target or chooses_links:  # the fault's own choice of links could contradict them
+            drawn = {key: drawn[key] for key in drawn if key not in CHOOSE_LINKS}
+            drawn_target = target or (drawn_target if keeps_drawn_target else None)
         return Draw(drawn_target, {**drawn, **fixed})
 
     return _drawing(fault, draw)

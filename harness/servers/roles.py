@@ -190,7 +190,7 @@ def fault(method: Any = None, /, *, role: str = "", stopped: bool = False, damag
     The command runs on the node that the fault hits, in the same environment as the server. With
     `stopped=True`, the node is killed first, and is started again when the fault ends. If the command harms
     the node's data, add `damages=True`: it is then no violation if the server refuses to start. To run a
-    second command when the fault ends, mark another method with `@drop_index.undo`.
+    second command when the fault ends, mark another method `(self, node)` with `@drop_index.undo`.
 
     The command has to exit with status 0 within 25 s, or the fault counts as having had no effect. Any
     process that it leaves running is killed when the fault ends. The command that undoes the fault runs even

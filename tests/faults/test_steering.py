@@ -37,6 +37,18 @@ def test_every_occurrence_keeps_to_its_target_and_its_parameters():
     }
 
 
+@pytest.mark.parametrize(
+    "fault", ["slow@acceptor:direction=in", "partition@acceptor:shape=one-way:direction=out"]
+)
+def test_a_role_holds_beside_a_parameter_that_chooses_links(fault):
+    plan = prepare(RunOptions("paxos", on="sim", faults=(fault,), seed=1)).spec.plan
+    assert {each.target for each in plan.faults} <= {"one of acceptor", "minority of acceptor"}
+
+
+def test_a_delay_in_one_direction_spares_some_nodes():
+    assert {fault.target for fault in plan_of("slow:direction=in").faults} <= {"one", "minority"}
+
+
 def test_a_partition_with_a_target_cuts_that_target_off():
     assert {(fault.target, *fault.parameters) for fault in plan_of("partition@leader").faults} == {
         ("leader",)
@@ -66,6 +78,7 @@ def test_the_times_of_one_fault_leave_the_others_free():
         ("kill:signal=9", "kill has no parameter 'signal'"),
         ("slow:delay=long", "delay"),
         ("pause:for=soon", "`for` in pause:for=soon"),
+        ("slow@server/server:direction=in", "leave out `direction`"),
         ("slow=1", "Put a colon before each parameter"),
     ],
 )
