@@ -83,6 +83,8 @@ class LiveLine:
         forward. A sweep's trials have no planned length, and pass a `duration` of 0.
         """
         completed = ok + fail + info
+        if completed < self._since.completed:  # the run is being made again
+            self._since = Sample(elapsed, completed)
         passed = elapsed - self._since.elapsed
         if passed >= RATE_WINDOW_SECONDS or (self._since.completed == 0 and passed > 0):
             self._rate = (completed - self._since.completed) / passed

@@ -63,6 +63,14 @@ def test_without_a_rate_it_is_taken_from_the_counts():
     assert "no faults" in stream.getvalue()
 
 
+def test_the_rate_begins_anew_with_a_run_that_is_made_again():
+    stream = io.StringIO()
+    with LiveLine(stream) as line:
+        line.update(elapsed=5.0, duration=30.0, ok=500, fail=0, info=0)
+        line.update(elapsed=7.0, duration=30.0, ok=10, fail=0, info=0)
+    assert "-" not in stream.getvalue()
+
+
 def test_the_last_state_stays_and_the_cursor_is_below_it():
     stream = Terminal()
     run(stream, until=0.3)
