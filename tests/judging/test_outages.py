@@ -39,29 +39,12 @@ def test_an_outage_counts_in_the_middle_of_a_tolerated_fault(until, expected):
     assert missed(*attempts, faults=[fault(5, 30)]) == expected
 
 
-@pytest.mark.parametrize(("refusing", "is_missed"), [("n2 n3", False), (ALL, True)])
-def test_an_outage_needs_a_failure_at_a_node_that_serves(refusing, is_missed):
+@pytest.mark.parametrize("refusing", ["n2 n3", ALL])
+def test_a_kind_that_keeps_failing_is_an_outage_whoever_was_asked(refusing):
+    """The examiner asks each node once a kind fails, so a node that would serve gets its turn."""
     leader = asked("n1", 0, 30, functions="read"), asked("n1", 0, 10, functions="write")
     refused = asked(refusing, 10, 20, "fail", "write")
-    assert bool(missed(*leader, refused, asked("n1", 20, 30, functions="write"))) is is_missed
-
-
-@pytest.mark.parametrize(("refusing", "is_missed"), [("n2 n3", False), (ALL, True)])
-def test_a_node_that_only_reads_is_not_the_one_to_ask_for_a_write(refusing, is_missed):
-    writer = asked("n1", 0, 10, functions="write"), asked("n1", 20, 30, functions="write")
-    refused = asked(refusing, 10, 20, "fail", "write")
-    assert bool(missed(asked(ALL, 0, 30, functions="read"), *writer, refused)) is is_missed
-
-
-@pytest.mark.parametrize(("held_until", "is_missed"), [(13, False), (18, True)])
-def test_a_node_that_holds_a_request_for_longer_than_the_claim_was_asked(held_until, is_missed):
-    standby = asked("n2", 10, 18, "fail", "read")
-    leader = (
-        asked("n1", 0, 10, functions="read"),
-        one(28 - held_until, 18),
-        asked("n1", 18, 30, functions="read"),
-    )
-    assert bool(missed(standby, *leader)) is is_missed
+    assert missed(*leader, refused, asked("n1", 20, 30, functions="write")) == [("write", 10.0)]
 
 
 def test_a_node_that_was_not_asked_for_a_kind_stands_by_if_another_kind_has_standbys():

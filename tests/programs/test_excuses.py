@@ -11,6 +11,7 @@ from shlex import quote
 import pytest
 
 from tests.programs.table import HERE, MAX_SECONDS, read_rows, run
+from tests.programs.test_programs import case
 
 EXCUSES = tomllib.loads((HERE / "excuses.toml").read_text(encoding="utf-8"))
 SOURCE = HERE.parents[1] / "harness"
@@ -53,6 +54,10 @@ def test_each_excuse_of_the_judge_is_listed():
 RULES = "judging.rules"
 SWITCHES = {
     "availability/leader-not-asked": (f"{RULES}.excuses:unasked_leader", "None"),
+    "stores/absent-key-in-a-search": (f"{RULES}.keys:_may_not_exist", "False"),
+    "stores/half-refused": (f"{RULES}.missed_claims:_may_be_chance", "False"),
+    "stores/slow-answers-in-a-search": ("simulation.longer_timeouts:repeat_with_longer_timeouts", "None"),
+    "excused/slow-to-rejoin": (f"{RULES}.service:_time_allowed", "given[0].liveness_timeout"),
     "stores/aborts": (f"{RULES}.excuses:excuse_for_errors", "None"),
     "stores/cold-gateway/twin": ("runner.bypassed_nodes:BypassedNodes.take_note", "None"),
     "stores/fault-not-tolerated": (f"{RULES}.excuses:excuse_of_faults", "None"),
@@ -70,12 +75,15 @@ SWITCHES = {
 """By row: the function that makes its excuse, and what that returns if the excuse is switched off."""
 
 
+def test_each_switch_has_its_row():
+    assert SWITCHES.keys() <= {row.name for row in read_rows()}
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(MAX_SECONDS)
-@pytest.mark.parametrize("name", SWITCHES)
-def test_a_row_changes_without_its_excuse(name, tmp_path):
-    (row,) = (row for row in read_rows() if row.name == name)
-    function, returns = SWITCHES[name]
+@pytest.mark.parametrize("row", [case(row) for row in read_rows() if row.name in SWITCHES])
+def test_a_row_changes_without_its_excuse(row, tmp_path):
+    function, returns = SWITCHES[row.name]
     switch = f"export PYTHONPATH={HERE / 'switch_off'} SWITCHED_OFF={function} RETURNS={quote(returns)}"
     result, output, _ = run(
         row._replace(command=f"{switch}; {row.command}"), Path(sys.executable).parent, tmp_path

@@ -59,6 +59,10 @@ class Three(Store):
     nodes = 3
 
 
+class SlowStarters(Three):
+    startup = 25.0
+
+
 class Members(Three):
     def remove_node(self, db, node):
         try:

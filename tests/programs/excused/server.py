@@ -138,7 +138,7 @@ def wait_for_the_store():
             time.sleep(0.1)
 
 
-LOCKED_SECONDS = {"starved": 30, "stale-lock": 90, "stuck": float("inf")}
+LOCKED_SECONDS = {"rejoins-late": 16, "starved": 30, "stale-lock": 90, "stuck": float("inf")}
 PANIC = "panic: runtime error: index out of range"
 CHILD = "import os, signal; os.kill(os.getpid(), signal.%s)"
 ON_STOP = {"exits-3": (3, "terminated"), "panics-when-stopped": (2, PANIC)}

@@ -27,6 +27,18 @@ class Good(Gateways):
         return up.database.all and up.gateway.any
 
 
+class SheddingGateway(FlakyGateway):
+    def share_refused(self):
+        return self.settings["share"]
+
+
+class Shedding(Good):
+    """Gateways refuse so much that a few clients may see no success for seconds."""
+
+    roles = gateways(SheddingGateway)
+    settings = {"share": 0.5}
+
+
 class LeakingGateway(FlakyGateway):
     def share_refused(self):
         return 0.6 if self.was_restarted else 0.05
