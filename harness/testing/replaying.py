@@ -85,7 +85,7 @@ def replay(
     if not is_simulated_failure(path) or (path.is_dir() and not is_simulated(on or SIM)):
         if (tested, client, bugs) != (None, None, None):
             raise UsageError(
-                f"`tested`, `client` and `bugs` are for simulated failures, and {path} is another run."
+                f"`tested`, `client` and `bugs` are for simulated failures, and {path} is not one."
             )
         return _replay_folder(path, on, seconds, urls)
     if (on is not None or urls) and not path.is_dir():

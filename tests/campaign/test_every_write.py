@@ -107,7 +107,10 @@ def in_a_fork(*commands, trouble=lambda: None):
 
 
 def one_process(job, _jobs, lost):
-    return nullcontext(SimpleNamespace(results=lambda numbers: ((n, job.carry_out(n)) for n in numbers)))
+    def results(numbers, _while_waiting):
+        return ((number, job.carry_out(number)) for number in numbers)
+
+    return nullcontext(SimpleNamespace(results=results))
 
 
 @pytest.fixture

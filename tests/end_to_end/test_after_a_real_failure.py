@@ -127,7 +127,7 @@ def test_the_folder_of_a_real_run_is_a_regression_test(project, monkeypatch):
     with pytest.raises(ViolationFound, match=r"still\s+there") as raised:
         replay(shrunk_plan)
     assert (raised.value.path / "history.jsonl").is_file()
-    with pytest.raises(UsageError, match="are for replay files"):
+    with pytest.raises(UsageError, match="are for simulated failures"):
         replay(run, bugs=())
 
     fixed = shutil.copytree(project, project.with_name("fixed"), symlinks=True)

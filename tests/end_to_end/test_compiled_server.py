@@ -58,8 +58,8 @@ def printed(text, verb):
 
 
 def finding_page(desk):
-    # A run's own page needs its code, which this desk has not allowed.
-    assert "could not be made" in desk.type("serve", *STORE, "--html", "../pages", codes=[2])
+    # This desk has not allowed the run's code, and no page needs it.
+    assert "could not be made" not in desk.type("serve", *STORE, "--html", "../pages", codes=[0])
     return min(desk.folder.parent.glob("pages/finding-*.html")).read_text()
 
 

@@ -14,7 +14,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from splitbrain.checkers.linearizability.check import UNSET, check_linearizable
-from splitbrain.checkers.models import BUILT_IN, ModelMismatch, choose
+from splitbrain.checkers.models import BUILT_IN, ModelMismatch, catalog, choose
+from splitbrain.checkers.models.catalog import with_name
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.cli.check import check
 from splitbrain.histories import HistoryError, build_history
@@ -137,7 +138,7 @@ def answers(lines, model, keyed, initial):
         assert str(error).isprintable()  # noqa: PT017 - a refusal is one right answer of two
         return
     try:
-        assert choose(history) in MODELS
+        assert with_name(catalog.ALL, choose(history)) is not None
     except ModelMismatch as mismatch:
         assert str(mismatch).isprintable()  # noqa: PT017 - the same
     options = {"initial": initial, "keyed": keyed}
