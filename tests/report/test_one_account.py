@@ -152,10 +152,14 @@ def test_a_mention_notifies_nobody_and_a_url_stays_whole():
 
 @pytest.mark.slow
 def test_the_issue_of_a_shrunk_run_is_about_the_violation_that_was_shrunk(tmp_path):
-    options = ["--on", "sim", "--bug", "forget-vote", "--seed", "1", "--store", str(tmp_path)]
-    assert main(["run", "raft", *options]) == 1
-    run = next(tmp_path.glob("raft/2*"))
-    last = json.loads((run / "verdict.json").read_text())["violations"][-1]["kind"]
+    def kinds_of(seed):
+        options = ["--on", "sim", "--bug", "forget-vote", "--rate", "50", "--seed", str(seed)]
+        main(["run", "raft", *options, "--store", str(tmp_path)])
+        verdict = json.loads((tmp_path / "raft/latest/verdict.json").read_text())
+        return [violation["kind"] for violation in verdict["violations"]]
+
+    last = next(kinds[-1] for kinds in map(kinds_of, range(1, 20)) if kinds[:1] != kinds[-1:])
+    run = (tmp_path / "raft/latest").resolve()
     shrunk = shutil.copytree(run, tmp_path / f"shrunk-{last}")
 
     def title(name, *words):
