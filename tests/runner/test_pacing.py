@@ -17,7 +17,8 @@ def pacer_of(*faults, past=(), **more):
         for number, (fault, target) in enumerate(faults)
     ]
     nemesis = SimpleNamespace(
-        deliver=lambda order, _now: handed.append(order.entry), status=SimpleNamespace(past=past)
+        deliver=lambda order, _now: handed.append(order.entry),
+        status=SimpleNamespace(past=past, is_done=False, is_idle=False),
     )
     return Pacer(Plan(1, 9.0, faults=tuple(entries), **more), nemesis, ROLES, Attempts()), handed
 
@@ -44,6 +45,7 @@ def test_past_its_limit_a_paced_plan_goes_on_until_a_kind_has_had_an_effect():
     pacer, handed = pacer_of(*[("slow", None)] * 3, past=past, paced=True, limit=9.0)
     for now, took_effect in ((0, False), (20, True)):
         assert pacer.begin_group(now * SECOND)
+        assert not pacer.is_group_over(now * SECOND)
         past.append(SimpleNamespace(entry=handed[-1], took_effect=took_effect))
     assert not pacer.begin_group(20 * SECOND)
 
