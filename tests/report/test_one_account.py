@@ -153,7 +153,7 @@ def test_a_mention_notifies_nobody_and_a_url_stays_whole():
 @pytest.mark.slow
 def test_the_issue_of_a_shrunk_run_is_about_the_violation_that_was_shrunk(tmp_path):
     def kinds_of(seed):
-        options = ["--on", "sim", "--bug", "forget-vote", "--rate", "50", "--seed", str(seed)]
+        options = ["--on", "sim", "--bug", "ack-before-sync", "--rate", "50", "--seed", str(seed)]
         main(["run", "raft", *options, "--store", str(tmp_path)])
         verdict = json.loads((tmp_path / "raft/latest/verdict.json").read_text())
         return [violation["kind"] for violation in verdict["violations"]]
