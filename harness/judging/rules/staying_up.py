@@ -15,6 +15,7 @@ server must last half as long as the one before the faults, or get half as many 
 
 from __future__ import annotations
 
+from collections import defaultdict
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
@@ -25,10 +26,12 @@ from .facts import Facts, Span
 from .objections import Charge, Doubt, Excuse, Exit, Finding, seconds
 from .thresholds import (
     MAX_STAY_UP,
+    MAX_WATCH,
     MIN_EXITS_OF_A_LOOP,
     MIN_SHARE_OF_FIRST_INCARNATION,
     OUTLIVE_FACTOR,
     SETTLE,
+    WATCHED_SHARE,
 )
 
 if TYPE_CHECKING:
@@ -40,6 +43,22 @@ if TYPE_CHECKING:
 def stay_up_time(facts: Facts) -> int:
     """Return how long each node has to have been up at the end of a run."""
     return min(max(facts.recovery, SETTLE), MAX_STAY_UP)
+
+
+def end_of_watch(facts: Facts, length: int) -> int:
+    """Return until when a run of some length must go on, so that a late crash after a restart would show.
+
+    If faults keep restarting a node, none of its processes gets old enough for its first periodic task. So of
+    each role, one restarted process has to have lasted. With several nodes, one usually has by the end.
+    """
+    watch = min(round(WATCHED_SHARE * length), MAX_WATCH)
+    ends: dict[str, list[int]] = defaultdict(list)
+    for member in facts.members:
+        restarted = facts.nodes[member.name].lives[1:] if member.name in facts.nodes else ()
+        for life in restarted:
+            if life.up is not None and life.end >= life.up + watch:
+                ends[member.role].append(life.up + watch)
+    return max((min(of_role) for of_role in ends.values() if of_role), default=0)
 
 
 def judge_staying_up(facts: Facts, at_least: int) -> list[Finding]:

@@ -80,6 +80,8 @@ Clients that choose nodes at random then miss a given node only once in 400 time
 """
 MAX_STAY_UP = 10 * SECOND
 """The longest that a node has to stay up at the end, even if `recovery` is longer. Docker asks no more."""
+WATCHED_SHARE, MAX_WATCH = 0.2, 30 * SECOND
+"""One restarted process of each role is watched for this share of a run's length, but for no longer."""
 OUTLIVE_FACTOR = 2
 """A node that has exited by itself must then stay up this many times as long as it did before.
 
