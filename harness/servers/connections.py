@@ -17,7 +17,7 @@ Such a library may still have connected, sent and closed unseen. So the failure 
 `judging/inferred_failures.py` checks whether a violation rests on it.
 
 After a refused connection, or a `Failed` raised from a `ConnectionError`, the next operation calls `connect`
-again.
+again. If the old connection may have held a lock, a new client takes over first.
 """
 
 from __future__ import annotations

@@ -57,6 +57,8 @@ class Deployment:
     timeout: float
     nodes: Sequence[tuple[str, str, str, str]] = ()
     model: str = ""
+    may_reconnect: bool = True
+    """Whether a client may go on with a new connection, since its old one can have held nothing."""
     data_name: str = ""
     """The name of our data on a running system."""
     clients_per_node: int = 1

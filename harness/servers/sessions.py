@@ -121,6 +121,9 @@ class Session:
         """Whether a scenario needs its operations to reach this very node. None in any other run."""
         self.is_unused = False
         """Whether the connection was made too late for the last operation, which was therefore not sent."""
+        self.may_reconnect = True
+        """Whether the client may go on with a new connection. It may not if the old one can hold a lock."""
+        self._has_served = False
         self._model = model or adapter.workload
         self._adapter = adapter
         self._call = call
@@ -180,7 +183,12 @@ class Session:
 
     def perform(self, f: str, key: Any, value: Any) -> Complete:
         """Carry an operation out, once, and return its outcome."""
+        if self._has_served and not (self.is_connected or self.may_reconnect):
+            # Only an unknown outcome ends a client. This one would go on as if it still held its lock.
+            self._has_served = False
+            return Complete("info", error="the connection was closed, with whatever the client held on it")
         outcome = self._perform(f, key, value)
+        self._has_served |= outcome.type == "ok"
         if self.is_direct is False and self._adapter.finds_the_leader():  # so nobody knows who was asked
             return outcome._replace(fields={**outcome.fields, "node": ""})
         return outcome

@@ -172,8 +172,8 @@ class Workload(ABC):
     def may_reconnect(self) -> bool:
         """Return whether a run may close a client's connection between two of its operations.
 
-        It does so once after the faults, unless `functions` has `acquire` or `lock`. Override this if a
-        connection holds something else, or if those operations leave nothing in it.
+        It does so after the faults and after a broken connection, unless `functions` has `acquire` or `lock`.
+        Override this if a connection holds something else, or if those operations leave nothing in it.
         """
         if self.model:
             return WITHOUT_SESSIONS.issuperset(self.functions)
