@@ -10,6 +10,7 @@ from ..errors import UsageError
 from ..judging.conclusion.stored import record_conclusion, record_doubt
 from ..judging.conclusion.summary import ManyRuns, conclude_series
 from ..runner.prepare import prepare
+from ..runner.signals import noticing_interrupts
 from ..store.findings.known import Marks
 from ..verdict import Cause
 from .run import run_with_progress
@@ -42,15 +43,17 @@ def run_series(
     Raises:
         UsageError: the options do not fit together.
     """
+    is_interrupted = noticing_interrupts()
     for _ in range(runs):
         prepared = replace(prepare(options), leave_running=leave_running)
         if leave_running and (is_simulated(prepared.spec.on) or prepared.spec.endpoints):
             raise UsageError("--leave-running is for real nodes that splitbrain starts; leave it out.")
         verdict, _ = run_with_progress(prepared, store, console, fail_fast=fail_fast)
         yield verdict
+        was_cut_short = is_interrupted() or Cause.INTERRUPTED in verdict.causes
         if runs == 1 and verdict.valid is False:
             record_doubt(store, verdict)
-        elif Cause.INTERRUPTED in verdict.causes or _has_new_failure(verdict, prepared, store):
+        elif was_cut_short or _has_new_failure(verdict, prepared, store):
             return
         options = replace(options, seed=prepared.spec.seed + 1)
 

@@ -17,6 +17,15 @@ _taken_signals: list[int] = []
 """The signals that `interrupts` has caught, and taken as a request to end a run."""
 
 
+def noticing_interrupts() -> Callable[[], bool]:
+    """Return a predicate for whether a run has caught a signal since this call.
+
+    A series of runs needs that. A run's record doesn't show a signal that came as it was ending anyway.
+    """
+    before = len(_taken_signals)
+    return lambda: len(_taken_signals) > before
+
+
 @contextlib.contextmanager
 def passing_interrupts_on() -> Iterator[None]:
     """Return a context that, on exit, raises again any signal that was caught inside it to end a run.

@@ -17,6 +17,7 @@ from ..errors import HarnessError, UndecidedError, UsageError
 from ..judging.conclusion.suspicions import has_outage
 from ..runner.prepare import prepare_again
 from ..runner.run import execute
+from ..runner.signals import passing_interrupts_on
 from ..simulation.check_case import assess
 from ..simulation.edits import without_faults
 from ..simulation.simulate import simulate
@@ -92,7 +93,8 @@ def _control(spec: RunSpec, store: Path) -> str:
             keep_case(spec, store, now)
         return ""
     become_root(spec.on, all_users=spec.is_of_compose_project)
-    verdict, run = execute(prepare_again(spec), store, now, lambda *_: None)
+    with passing_interrupts_on():
+        verdict, run = execute(prepare_again(spec), store, now, lambda *_: None)
     if has_outage(RunResult(system="", started="").with_verdict(run.read_verdict())):
         return f"Without the faults of a known finding, {run.path} had an outage: {verdict.reason}"
     if verdict.valid is not False:

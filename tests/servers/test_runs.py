@@ -213,6 +213,43 @@ def test_shrinking_leaves_the_one_fault_that_matters(tmp_path, fuse):
     assert splitbrain("check", shrunk["files"][1], folder=tmp_path).returncode == 1
 
 
+INTERRUPTED_AT_THE_END = """
+import signal
+from splitbrain.main import main
+from splitbrain.runner import run
+
+perform = run._perform
+
+def perform_and_interrupt(*arguments, **options):
+    outcome = perform(*arguments, **options)
+    print("a run has ended", flush=True)
+    signal.raise_signal(signal.SIGTERM)
+    return outcome
+
+run._perform = perform_and_interrupt
+main()
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(200)
+@pytest.mark.parametrize("command", ["run", "replay", "shrink"])
+def test_an_interrupt_during_the_teardown_of_a_run_ends_a_series_of_them(tmp_path, fuse, command):
+    body = "def start(self, node): return ['sh', '-c', 'rm -f log; exec \"$@\"', '-', *super().start(node)]"
+    faults = [{"fault": name, "at": 1 + n / 2, "for": 0.3} for n, name in enumerate(["kill", "pause"])]
+    options = ("--plan", plan(tmp_path, *faults, recovery=1.5), "--rate=100")
+    words = ["run", f"{TOY}:Toy", *options, "--runs=2"]
+    if command != "run":
+        assert splitbrain("run", variant(tmp_path, body), *options, folder=tmp_path).returncode == 1
+        words = [command, "store/mine/latest", "--time-limit=30"]
+    if command == "replay":
+        variant(tmp_path, "pass")  # a fix, which takes several runs to confirm
+    environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path / "state")}
+    program = [sys.executable, "-c", INTERRUPTED_AT_THE_END, *map(str, words)]
+    done = subprocess.run(program, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    assert done.stdout.count("a run has ended") == 1, done.stdout + done.stderr
+
+
 @pytest.mark.costly
 @pytest.mark.parametrize("victims", ["controller", pytest.param("agents too", marks=pytest.mark.slow)])
 def test_nothing_is_left_after_sigkill(tmp_path, fuse, wait_until, victims):

@@ -32,6 +32,7 @@ from ...plugins.allowed_code import allowing
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
 from ...runner.saved_folders import START
+from ...runner.signals import noticing_interrupts
 from ...spec.record import read_record, system_name
 from ...spec.resolve import resolve
 from ...store.directory import RunDirectory
@@ -124,11 +125,13 @@ class _Reruns:
         number = next(self._numbers)
         prepared = prepare_again(replace(self.spec, plan=plan))
         alone = self._wanted.issuperset(self._anomalies)  # or else another one might end every run too soon
+        is_interrupted = noticing_interrupts()
         try:
             verdict, run = execute(prepared, self._store, datetime.now(UTC), lambda *_: None, fail_fast=alone)
         except (UndecidedError, UsageError) as error:
             if isinstance(error, UsageError | HostsAwayError) and number == 1:
                 raise  # a later error is transient, such as a slow start, and must not lose the result
+            self.interrupted = is_interrupted()
             self._progress(ShrinkStep(number, plan, self.spec.settings, self._kind, error=str(error)))
             return None
         except KeyboardInterrupt:  # between runs, or while one is checked
@@ -136,7 +139,7 @@ class _Reruns:
             return None
         outcome = read_record(run).outcome
         assert outcome is not None
-        self.interrupted = outcome.interrupted and not (outcome.stopped or outcome.lost)
+        self.interrupted = is_interrupted()
         found = [_anomaly(each) for each in verdict.violations if each.kind == self._kind]
         shown = [anomaly for anomaly in found if "" in self._wanted or anomaly in self._wanted]
         other = self._others.keep_if_new(run, verdict.violations)
@@ -288,6 +291,7 @@ def _on_ext4(reruns: _Reruns, shrunk: ShrunkPlan) -> tuple[int, int] | None:
     while runs < EXT4_RUNS and not failed and not milder.interrupted:
         failed = bool(milder(shrunk.plan))
         runs = runs + 1
+    reruns.interrupted = milder.interrupted
     return None if milder.interrupted else (int(failed), runs)
 
 

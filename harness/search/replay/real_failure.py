@@ -31,6 +31,7 @@ from splitbrain.checkers.values import listed
 
 from ...errors import UsageError
 from ...judging.signatures import read_shrunk
+from ...runner.signals import noticing_interrupts
 from ...spec.record import stored_record
 from ...store.directory import RunDirectory
 from ...store.findings.fingerprint import nearest, title_of_run
@@ -119,11 +120,12 @@ def repeat_failure(
     else:
         needed = repetitions.needed
         say(f"The run is repeated until it fails, or has passed {needed} times. --once makes a single run.")
+    is_interrupted = noticing_interrupts()
     while True:
         aim = repetitions.aims.next_aim()
         verdict, made = run_plan(repetitions.aims.plan_for(aim)) if aim and run_plan else run_again()
         result = repetitions.add(verdict, made, aim)
-        if result or Cause.INTERRUPTED in verdict.causes or time.monotonic() >= deadline:
+        if result or is_interrupted() or Cause.INTERRUPTED in verdict.causes or time.monotonic() >= deadline:
             return repetitions.answer(result or "undecided", verdict, aim)
 
 
