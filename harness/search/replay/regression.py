@@ -13,7 +13,7 @@ failed. Other checks may be undecided, but one that raises makes the verdict UNK
 A run needs 60 % of the recorded steps, and 100 runs with 30 different seeds have to reach the scenario. The
 search ends early when 100 seeds have reached it, and the last 300 such runs came no closer to the recording.
 It makes at most 2,000 runs, in 25 s of processor time. That becomes 150 s while runs are still missing, if
-more than an eighth reach the scenario.
+so many reach the scenario that those 2,000 would be enough.
 
 A failure that was recorded with seeded bugs is never called gone while all of those bugs are still switched
 on.
@@ -58,7 +58,7 @@ if TYPE_CHECKING:
 DEFAULT_CPU_SECONDS, MAX_RUNS = 25.0, 2_000
 """Limits of a search. Seconds are CPU time, so a busy machine gives the same answer."""
 EXTRA_TIME_FACTOR = 6
-"""Factor on the default time limit, applied while more than an eighth of the runs reach the scenario."""
+"""Factor on the default time limit, applied while `MAX_RUNS` may still show that the failure is gone."""
 EARLY_STOP_RUNS, EARLY_STOP_SEEDS = 300, 100
 """When a search stops early, counted in runs that reached the scenario and in their different seeds.
 
@@ -194,7 +194,7 @@ def retest(
             return Regression("reproduced", first)
     search = _Search(replayed, first)
     while search.runs < MAX_RUNS and not search.has_enough and monotonic() < deadline:
-        on_its_way = not search.is_gone and 8 * search.reached > search.runs
+        on_its_way = not search.is_gone and search.reached * MAX_RUNS > search.runs * MIN_PASSING_RUNS
         if process_time() - began > (
             seconds or DEFAULT_CPU_SECONDS * (EXTRA_TIME_FACTOR if on_its_way else 1)
         ):
