@@ -92,6 +92,6 @@ with socket.socket() as not_listening, ThreadPoolExecutor(8) as pool:
 """
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_a_closed_socket_of_another_session_leaves_no_doubt():
     assert int(subprocess.check_output([sys.executable, "-c", REFUSED_TOGETHER])) == 8 * 500
