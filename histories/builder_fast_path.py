@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from .history import FAIL, INFO, NEVER, NO_TIME, OK, Draft
 from .kafka import offsets_in
-from .unread import NATIVE_FIELDS, foreign_fields
+from .unread import NATIVE_FIELDS, foreign_fields, set_fields
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -88,6 +88,8 @@ def take_plain(  # noqa: C901, PLR0911, PLR0912, PLR0915 - this loop avoids call
                 add_invoke(offset + number)
                 add_complete(NEVER)
                 add_end_time(NO_TIME)
+                if not is_native(entry):
+                    draft.invocation_fields.update(set_fields(entry))
                 latest[process] = count
                 count += 1
             else:

@@ -40,6 +40,18 @@ class MemoryLimitError(HistoryError):
     """The caller's limit on memory was reached before the history was read; the file may be fine."""
 
 
+class EncodingError(HistoryError):
+    """A line is not in the encoding in which its file is read."""
+
+
+class MalformedEntryError(HistoryError):
+    """A line doesn't have the syntax of an entry. `readers/left_out.py` decides what becomes of it."""
+
+
+class NotNativeError(HistoryError):
+    """An entry doesn't fit the native format, but may fit a log that is read as records."""
+
+
 class NoHistoryError(HistoryError):
     """The file is not a history."""
 

@@ -33,6 +33,15 @@ class Written(NamedTuple):
     status: int
 
 
+def set_fields(invocation: Mapping[str, Any]) -> list[str]:
+    """Return the names of an invocation's extra fields, apart from those that are null or false."""
+    return [
+        str(name)
+        for name, value in invocation.items()
+        if name not in NATIVE_FIELDS and name != "error" and value is not None and value is not False
+    ]
+
+
 def foreign_fields(entry: Mapping[str, Any]) -> dict[Field, Any]:
     """Return the fields of a native entry that the format doesn't have."""
     return {

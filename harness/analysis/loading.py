@@ -179,6 +179,7 @@ def names_in(options: CheckOptions) -> Names:
         reading,
         options.unclear_lines,
         options.unclear_words,
+        options.encoding or (reading.encoding if reading else None),
     )
 
 

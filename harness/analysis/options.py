@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypedDict
 from splitbrain.checkers.isolation.level_names import LevelError, level_named
 from splitbrain.checkers.isolation.levels import ASSUMPTIONS
 from splitbrain.checkers.linearizability.methods import METHODS
+from splitbrain.decoding import is_encoding
 from splitbrain.histories.keys import KEYED, Keyed
 from splitbrain.histories.readers.json_lines import whole_number
 from splitbrain.histories.readers.names import MAPPABLE
@@ -47,6 +48,7 @@ class CommonKeywords(TypedDict, total=False):
     """The options of `splitbrain.check` for which no `splitbrain.testing` assertion has its own argument."""
 
     format: Format | None
+    encoding: str | None
     order: Literal["lines", "time", "clocks"] | None
     numbers: Literal["exact", "text"] | None
     missing: Literal["null", "unknown"] | None
@@ -88,7 +90,7 @@ LISTS = {"ignore": "field names", "properties": "names"}
 
 READING = (
     *("file_format", "fields", "words", "order", "numbers", "null", "missing", "ignore", "reading"),
-    *("unclear_lines", "unclear_words"),
+    *("unclear_lines", "unclear_words", "encoding"),
 )
 """The options that a certificate records under `reading`.
 
@@ -145,10 +147,16 @@ class CheckOptions:
     """Further properties to check on a run."""
     verbose: bool = False
     """Whether the user has asked for an explanation, so that witnesses and remarks may take longer."""
+    encoding: str | None = None
 
     def __post_init__(self) -> None:
         if self.sensitivity and self.max_staleness:
             raise UsageError("--sensitivity is measured only for linearizability; leave out --max-staleness.")
+        if self.encoding is not None and not is_encoding(self.encoding):
+            raise UsageError(
+                f"There is no encoding {self.encoding!r}. Give --encoding a name such as cp1252, cp1251, "
+                "shift_jis, gbk or utf-16-le."
+            )
         if self.consistency is not None:
             try:
                 object.__setattr__(self, "consistency", level_named(str(self.consistency)))

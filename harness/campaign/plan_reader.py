@@ -9,8 +9,7 @@ import os
 import re
 from typing import TYPE_CHECKING, Any
 
-from msgspec import ValidationError, convert, structs
-from msgspec.inspect import FloatType, IntType, StructType, type_info
+from msgspec import structs
 from msgspec.structs import fields, replace
 
 from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, SSH, STEPS, can, is_simulated
@@ -28,7 +27,7 @@ from ..spec.options import flag_of, with_settings
 from ..spec.workload_options import TAKES
 from ..support.durations import seconds_in
 from ..support.server_settings import SKIP_IDLE
-from ..support.typed_json import MisfitError, check_values, from_json, load_text, parse_toml
+from ..support.typed_json import MisfitError, check_values, from_json, load_text, parse_toml, with_numbers
 from .bounds import read_bound
 from .plan import NUMBERS, CampaignPlan, Canary, Entry, Known, Several, Test
 from .toml_places import locate
@@ -78,7 +77,7 @@ def read_plan(path: Path) -> tuple[CampaignPlan, tuple[Test, ...]]:
     reader = _Reader(path, text, document)
     try:
         _read_durations(document)
-        _read_quoted_numbers(document, type_info(CampaignPlan))
+        document |= with_numbers(CampaignPlan, document)
         check_values(document, "")
         plan = from_json(CampaignPlan, document, "")
     except MisfitError as error:
@@ -97,19 +96,6 @@ def _read_durations(document: dict[str, Any]) -> None:
         text = table.get(key)
         if isinstance(text, str) and (seconds := seconds_in(text)) is not None:
             table[key] = seconds if text.rstrip()[-1:].isdigit() else seconds / unit
-
-
-def _read_quoted_numbers(table: dict[str, Any], schema: Any) -> None:
-    """Replace a text such as "7" by its number, for each key that takes a number."""
-    for key in schema.fields:
-        value = table.get(key.encode_name)
-        kinds = getattr(key.type, "types", [key.type])
-        if isinstance(value, list) and isinstance(entry := getattr(key.type, "item_type", None), StructType):
-            for each in (each for each in value if isinstance(each, dict)):
-                _read_quoted_numbers(each, entry)
-        elif isinstance(value, str) and any(isinstance(kind, IntType | FloatType) for kind in kinds):
-            with contextlib.suppress(ValidationError):
-                table[key.encode_name] = convert(value.strip(), int | float, strict=False)
 
 
 class _Reader:

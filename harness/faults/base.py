@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Self
 from ..backends.capabilities import WHERE, backends_with
 from ..errors import UsageError
 from ..plugins import registry
-from ..support.typed_json import from_json
+from ..support.typed_json import from_json, with_numbers
 from .evidence import Evidence, actions_succeeded
 from .targets import split_aim
 
@@ -184,7 +184,7 @@ class Fault(ABC):
             if name not in known:
                 takes = f"it takes: {', '.join(known)}" if known else "it takes none"
                 raise UsageError(f"{entry.id}: {entry.fault} has no parameter {name!r}; {takes}.")
-        return from_json(type(self), entry.parameters, entry.id) if known else self
+        return from_json(type(self), with_numbers(type(self), entry.parameters), entry.id) if known else self
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:  # noqa: B027  most have nothing to add
         """Validate a planned entry beyond the types of its parameters, before anything is deployed.

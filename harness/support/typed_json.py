@@ -9,12 +9,14 @@ from __future__ import annotations
 import json
 import re
 import unicodedata
+from contextlib import suppress
+from functools import cache
 from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
 import msgspec
 
 from .. import limits
-from ..decoding import Decoder
+from ..decoding import encoding_of, line_ends
 from ..errors import UsageError
 
 if TYPE_CHECKING:
@@ -51,6 +53,7 @@ _LENGTH = r"^Expected `array` of (?:at least |at most )?length ([\d a-z]+), got 
 _UNKNOWN = r"^Invalid enum value (.*)$"
 _FIELD = r"(?s)^Object (missing required|contains unknown) field `(.*)`$"
 _STEP = r"\[(\d+)\]|([\w-]+)"
+_FENCE = r"(?m)^[ \t]*+```\w*+[ \t]*+$"  # no string of JSON has a line of its own
 _TOML_PLACE = r" \(at (?:line (\d+), column (\d+)|end of document)\)$"
 _KEY = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+"""
 _LONG_KEY = rf"(?m)(?:^|[\[{{,])(?:{_KEY}\.){{{limits.NESTING.most}}}"
@@ -87,12 +90,44 @@ def from_json(kind: type[T], document: Any, what: str) -> T:
         raise MisfitError(what, f"{error.object!a} is not valid Unicode") from error
 
 
+def with_numbers(kind: type, document: Any) -> Any:
+    """Return a document that a user wrote, with 7 for "7" wherever a class takes a number."""
+    from msgspec import inspect
+
+    def converted(value: Any, schema: Any) -> Any:
+        kinds = {type(each): each for each in getattr(schema, "types", [schema])}
+        if inspect.Metadata in kinds:
+            return converted(value, kinds[inspect.Metadata].type)
+        if isinstance(value, str) and kinds.keys() & {inspect.IntType, inspect.FloatType}:
+            with suppress(msgspec.ValidationError):
+                return msgspec.convert(value.strip(), int | float, strict=False)
+        for each in kinds.values():
+            if isinstance(value, list) and hasattr(each, "item_type"):
+                return [converted(item, each.item_type) for item in value]
+            if isinstance(value, list) and len(getattr(each, "item_types", ())) == len(value):
+                return list(map(converted, value, each.item_types))
+            if isinstance(value, dict) and (hasattr(each, "fields") or hasattr(each, "value_type")):
+                fields = {field.encode_name: field.type for field in getattr(each, "fields", ())}
+                others = getattr(each, "value_type", None)
+                return {name: converted(item, fields.get(name, others)) for name, item in value.items()}
+        return value
+
+    return converted(document, _schema_of(kind))
+
+
+@cache
+def _schema_of(kind: type) -> Any:
+    from msgspec import inspect
+
+    return inspect.type_info(kind)
+
+
 def to_json(value: Any) -> Any:
     return msgspec.to_builtins(value)
 
 
 def load_text(path: Path, what: str, limit: Limit = limits.SETTINGS) -> str:
-    """Return the text of a file as editors save it: in UTF-8, UTF-16 or a code page, with any line ends.
+    """Return the text of a file as editors save it: in UTF-8 or with a byte order mark, with any line ends.
 
     Raises:
         UsageError: it can't be read, is no text, or is too large; `what` names it in the sentence.
@@ -108,25 +143,25 @@ def load_text(path: Path, what: str, limit: Limit = limits.SETTINGS) -> str:
         ) from error
     if len(data) > limit.most:
         raise UsageError(f"{what} {path} is too large: {limit.exceeded()}.")
-    decoder = Decoder()
+    encoding = encoding_of(bytes(data[:4]))
     try:
-        converted = decoder.in_utf8(bytes(data))
-    except UnicodeError as error:
-        raise UsageError(f"{what} {path} can't be read: it is UTF-16, and damaged.") from error
-    if decoder.stray_line:
-        raise UsageError(f"{what} {path} can't be read: line {decoder.stray_line} is {decoder.complaint}.")
-    return converted.decode().replace("\r\n", "\n").replace("\r", "\n")
+        text = data.decode(encoding)
+    except UnicodeDecodeError as error:
+        line = line_ends(error.object[: error.start].decode(encoding, "replace")) + 1
+        wrong = f"line {line} is not {error.encoding.upper()}; save the whole file as UTF-8"
+        raise UsageError(f"{what} {path} can't be read: {wrong}.") from error
+    return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
 def load_json(path: Path, what: str) -> Any:
-    """Return the JSON document in a file; `what` names it in errors.
+    """Return the JSON document in a file, which may stand in a code fence; `what` names it in errors.
 
     Raises:
         UsageError: it can't be read, or is no JSON.
     """
     text = load_text(path, what, limits.DOCUMENT)
     try:
-        return json.loads(text)
+        return json.loads(re.sub(_FENCE, "", text) if "```" in text else text)
     except RecursionError as error:
         raise UsageError(f"{what} {path} is nested too deeply: {limits.NESTING.exceeded()}.") from error
     except ValueError as error:

@@ -26,6 +26,7 @@ disagreement is the very bug that we look for. It may only order the suggestions
     unused_options.py  what the user has stated, and can have no effect
     layouts.py         the fields that each function uses
     rows.py            a. the records that are operations, with their values by our names
+    other_records.py      the others, which are messages or pieces of operations
     timeline.py        b. their invocations and completions in order; ends.py decides which never ended
     translation.py     c. native entries, as columns
     drafting.py        d. the history's columns; details.py keeps the other fields within reach

@@ -117,7 +117,9 @@ def _codes_by_data(guess: Guess, codes: Sequence[str]) -> dict[str, str]:
 def _guess_conditions(guess: Guess) -> None:
     """Find the version that a put expects, as in the labs of MIT 6.5840, and a flag such as `IfAbsent`."""
     puts = [function for function in guess.calls if vocabulary.kind_of(function) == "write"]
-    versions = list(filter(vocabulary.VERSION.exactly, guess.free()))
+    versions = [
+        path for path in filter(vocabulary.VERSION.exactly, guess.free()) if not _is_label(guess, path)
+    ]
     has_only_puts = len(guess.of_kind("read", "write")) == sum(map(len, guess.calls.values()))
     expected = [path for path in versions if vocabulary.side(path) == "request" or guess.has_events]
     is_asked = not all(is_blank(guess.asked(path, guess.of_kind("write"))) for path in expected)
@@ -132,6 +134,12 @@ def _guess_conditions(guess: Guess) -> None:
             words = f"a {function} with {name} succeeds only on a key without a value"
             alternative = Alternative(words, Choice(fields=(("if-absent", name),)))
             guess.questions.append(Question(path, Choice(ignored=(name,)), (alternative,)))
+
+
+def _is_label(guess: Guess, path: str) -> bool:
+    """Return whether each record has the same version, and not 0. A key's first put can't expect that."""
+    words = guess.table.all_words(path)
+    return vocabulary.side(path) == "entry" and len(words) == 1 and words.isdisjoint(("", "0"))
 
 
 def _name_what_is_missing(guess: Guess) -> None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ..builder import EXAMPLE_ENTRY
 from ..errors import HOW_TO_CONVERT, HistoryError, NoHistoryError
 from ..history import NEVER, NO_TIME, OK, STATUSES
+from ..readers.left_out import LeftOut
 from ..time_order import by_time
 from .details import Origins, UnreadFields, Wholes
 from .drafting import drafted
@@ -57,6 +58,7 @@ class Log:
         keyed: Keyed = "auto",
         *,
         notes: Sequence[str] = (),
+        left_out: LeftOut | None = None,
         format: str = "",  # noqa: A002 - as in `History`
     ) -> None:
         self.source = source
@@ -66,6 +68,7 @@ class Log:
         self._data_types = data_types
         self._keyed = keyed
         self._notes = notes
+        self._left_out = left_out or LeftOut(names)
         self._guess = guess = Guess(table, names, {name for functions in data_types for name in functions})
         guess_frame(guess)
         if not guess.problems:
@@ -166,6 +169,7 @@ class Log:
             self._data_types,
             self._keyed,
             notes=self._notes,
+            left_out=self._left_out,
             format=self.format,
         )
 
@@ -178,9 +182,7 @@ class Log:
 
     def _in_order_of_entries(self) -> History:
         table = self.table
-        translation = Translation(
-            table, self.reading, self._data_types, skips_unclear=self.names.unclear_lines == "skip"
-        )
+        translation = Translation(table, self.reading, self._data_types, self._left_out.fork())
         timeline = translation.timeline
         invocations, completions = translation.entries()
         written = drafted(self.source, timeline, invocations, completions)
@@ -210,6 +212,7 @@ class Log:
         """Name all that keeps the log from being read, at once."""
         guess = self._guess
         if guess.problems:
+            self._left_out.remarks()  # an unclear line may be the cause, so its question comes first
             record = self.table.record(min(number for number, _ in guess.problems))
             problems = "; ".join(dict.fromkeys(words for _, words in guess.problems))
             more = "--show-reading prints what was understood" if guess.calls else EXAMPLE_ENTRY

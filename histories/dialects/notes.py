@@ -12,6 +12,7 @@ from collections import defaultdict
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from ..coded import is_given
 from . import vocabulary
 from .further_fields import is_note
 from .guess_flags import NO, YES
@@ -39,8 +40,13 @@ def may_explain(entries: Iterable[Mapping[Any, Any]]) -> bool:
     return any(
         len(own) < MIN_IDS or len(set(map(word_of, own))) < len(own)
         for name, own in values.items()
-        if is_note(name) and not vocabulary.is_harmless(name)
+        if may_matter(name)
     )
+
+
+def may_matter(name: str) -> bool:
+    """Return whether a field is a note, and its name leaves open whether it explains a violation."""
+    return is_note(name) and not vocabulary.is_harmless(name)
 
 
 def questions_about_notes(guess: Guess) -> Iterator[Question]:
@@ -50,7 +56,8 @@ def questions_about_notes(guess: Guess) -> Iterator[Question]:
     for path in (path for path in guess.table.paths if path in guess.notes):
         if vocabulary.is_harmless(path) or guess.table.is_opened(path):
             continue
-        if may_be_key(guess, path, *((reads, writes) if reads and writes else (calls, calls))):
+        both = (reads, writes) if reads and writes else (calls, calls)
+        if may_be_key(guess, path, *(each.at(guess.asked(path, each).where(is_given)) for each in both)):
             yield whether_it_is_a_key(guess, path, guess.reading.fields("key"))._replace(is_remote=True)
         words = guess.table.words(path)
         for word in filter(partial(_may_deny, path), guess.table.few_words(path)):

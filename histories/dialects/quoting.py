@@ -52,7 +52,9 @@ def quoted(history: History, positions: Iterable[int]) -> dict[int, list[str]]:
     if log.format in OF_LINES:
         for source in {record.source for records in found.values() for record in records}:
             first = table.record(next(number for number, name in table.sources if name == source))
-            lines = _lines_of(source, wanted.union(range(1, first.line) if log.format == "csv" else ()))
+            lines = _lines_of(
+                source, wanted.union(range(1, first.line) if log.format == "csv" else ()), log.names.encoding
+            )
             texts |= {(source, line): text for line, text in lines.items() if places[source, line] == 1}
             name = next(iter(first.fields))
             headers[source] = [
@@ -88,19 +90,21 @@ def native_lines(history: History, positions: Iterable[int]) -> dict[int, list[s
     for position in positions:
         ends = (position, history.complete[bisect_left(history.invoke, position)])
         numbers[position] = [history.lines[end] for end in ends if 0 <= end < history.lines.count]
-    texts = _lines_of(history.source, {number for pair in numbers.values() for number in pair})
+    texts = _lines_of(
+        history.source, {number for pair in numbers.values() for number in pair}, history.encoding
+    )
     return {
         position: [f"{number}: {texts[number][:MAX_CHARS]}" for number in pair if number in texts]
         for position, pair in numbers.items()
     }
 
 
-def _lines_of(path: str, numbers: set[int]) -> dict[int, str]:
+def _lines_of(path: str, numbers: set[int], encoding: str | None) -> dict[int, str]:
     """Return some lines of a file; none of a pipe, which can't be read again."""
     found: dict[int, str] = {}
     with suppress(HistoryError, OSError):
         if Path(path).is_file():
-            with Source(path) as source:
+            with Source(path, encoding=encoding) as source:
                 for block in source.blocks():
                     lines: Sequence[bytes] = block.lines
                     for number in sorted(numbers.intersection(range(block.first, block.first + len(lines)))):

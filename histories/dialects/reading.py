@@ -78,6 +78,8 @@ class Reading:
     """By field, word and function, one of `MEANINGS`. The word of an empty or missing field is ""."""
     units: dict[str, str] = field(default_factory=dict)
     """By field of a time or a duration, its unit: s, ms, us or ns."""
+    encoding: str | None = None
+    """The encoding of the log's files, if they have no byte order mark and are not UTF-8."""
 
     def role(self, path: str, function: str = ANY) -> str | None:
         return _for(self.roles.get(path, {}), function)

@@ -59,6 +59,8 @@ an `error`, since a Go function that fails returns such zero values beside its e
 cas from null. `[units]` gives a time or a duration its unit: `s`, `ms`, `us` or `ns`. Units are otherwise
 taken from names such as `latency_ms`, and from the size of times since 1970. They matter for durations,
 leases and pages.
+
+A line such as `encoding = "cp1252"`, above the first section, does what `--encoding` does.
 """
 
 from __future__ import annotations
@@ -69,6 +71,8 @@ import textwrap
 import tomllib
 from functools import partial
 from typing import TYPE_CHECKING, Any
+
+from splitbrain.decoding import is_encoding
 
 from ..errors import printable
 from ..readers.times import UNITS
@@ -86,7 +90,7 @@ if TYPE_CHECKING:
 # guess has assumed one meaning, and lists alternatives. The lines of an open field are written as comments.
 # In a table by function or by word, `ANY` stands for all that are not listed.
 VERSION = 1
-SECTIONS = ("version", "fields", "functions", "outcomes", "units")
+SECTIONS = ("version", "encoding", "fields", "functions", "outcomes", "units")
 MAX_WORDS = 12
 """If a field has more words, those that mean `error` are printed as one line."""
 WIDTH = 108
@@ -117,6 +121,8 @@ def parse_reading(text: str) -> Reading:
         raise ValueError(f"there is no section {unknown[0]!r}; a reading has {', '.join(SECTIONS)}")
     if str(version := document.get("version", VERSION)) != str(VERSION):
         raise ValueError(f"its version is {version!r}, and this splitbrain reads version {VERSION}")
+    if (encoding := document.get("encoding")) is not None and not is_encoding(encoding):
+        raise ValueError(f"encoding is {encoding!r}, expected a name such as cp1252, gbk or utf-16-le")
     roles = dict(_paths(_table(document.get("fields", {}), "fields")))
     outcomes = _table(document.get("outcomes", {}), "outcomes")
     functions = _table(document.get("functions", {}), "functions")
@@ -135,6 +141,7 @@ def parse_reading(text: str) -> Reading:
             for path, words in outcomes.items()
         },
         units={path: _one_of(unit, f"units.{path}", UNITS) for path, unit in units.items()},
+        encoding=encoding,
     )
 
 
@@ -168,6 +175,7 @@ def _one_of(word: Any, where: str, allowed: Collection[str]) -> str:
 def format_reading(log: Log, examples: Collection[str] = ()) -> str:
     """Return the TOML form of a log's reading. `examples` are lines for the comment at its top."""
     lines = [*(f"# {printable(line)}".rstrip() for line in examples), f"version = {VERSION}"]
+    lines += [f"encoding = {_text(log.names.encoding)}"] if log.names.encoding else []
     for section in (_fields, _functions, _outcomes, _units):
         if found := list(section(log)):
             lines += ["", *found]

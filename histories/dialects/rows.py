@@ -1,40 +1,43 @@
 """`Rows`: the records of a log that are operations or events, with their values by our names.
 
-The other records are skipped here, with a remark, or asked about if they may be pieces of operations.
+The other records go to `LeftOut`, which skips them with a remark, or asks about them.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import cache
+from operator import not_
 from typing import TYPE_CHECKING, Any
 
 from ..answers import TRANSFER
 from ..builder import NEMESIS
 from ..coded import Coded, combined, is_given, together
 from ..columns import column, counting, picked
-from ..errors import HOW_TO_CONVERT, Caveat
+from ..errors import Caveat
 from ..readers.clients import Clients
-from ..readers.left_out import SKIP_OPTION, listed_lines, question
+from ..readers.left_out import listed_lines
 from ..readers.spellings import Group, settle_spellings
 from . import vocabulary
-from .guess_frame import functions_of
+from .calls import BEGINS, ENDS, OTHER, STRAYS, Pairs
+from .guess_frame import are_timed, functions_of
+from .other_records import cut_short, may_be_pieces
 from .outcomes import ANSWERED, Outcomes
 from .reading import SKIP
 from .records import word_of
-from .vocabulary import MESSAGE
 
 if TYPE_CHECKING:
     from array import array
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ..columns import Column
+    from ..readers.left_out import LeftOut
     from .layouts import Layout
     from .outcomes import StatedMeaning
     from .reading import Reading
     from .records import Table
 
-KEPT, FAULT, SKIPPED_AS_TOLD, SKIPPED, WITHOUT_CLIENT = range(5)
+KEPT, FAULT, SKIPPED_AS_TOLD, SKIPPED, WITHOUT_CLIENT, WITHOUT_START, UNCLEAR = range(7)
 """What becomes of a record."""
 NAMES = ("process", "key", "value", "expected", "result")
 
@@ -75,34 +78,31 @@ class RowMaker:
     """Makes the rows of one log. Afterwards it has the `remarks` on them, and the names of the `clients`."""
 
     def __init__(
-        self, table: Table, reading: Reading, layout: Callable[[str], Layout], *, skips_unclear: bool
+        self, table: Table, reading: Reading, layout: Callable[[str], Layout], left_out: LeftOut
     ) -> None:
         self._table = table
         self._reading = reading
         self._layout = layout
-        self._skips_unclear = skips_unclear
+        self._left_out = left_out
         self._is_whole = not reading.fields("event")
         self._outcomes = Outcomes(table, reading)
         self._clients = table.first_of(reading.fields("client"))
-        self._kept: set[str] = set()
-        """The functions of the rows that are no faults."""
         self.functions = functions_of(table, reading)
         """The function of each record."""
         self.clients = Clients()
         self.remarks: list[str] = []
 
     def rows(self) -> Rows:
-        """Return the rows. Raises `HistoryError` for a record that doesn't fit the reading."""
+        """Return the rows. Raises `HistoryError` to ask about the unclear lines of the log."""
         table = self._table
         named = self.functions
         functions = self._with_implied_functions(named)
         outcomes = self._outcomes.of_all(functions)
         fates = combined(self._fate, named, functions, outcomes, *self._circumstances())
-        if lacking := fates.where(WITHOUT_CLIENT.__eq__):
-            field = self._reading.fields("client")[0]
-            raise table.error(
-                lacking[0], f"the entry has no {field}, which names the client. {HOW_TO_CONVERT}"
-            )
+        if self._is_whole and (untimed := are_timed(table, self._reading).where(not_)):
+            fates = _with_fate(fates, picked(untimed, fates.at(untimed).where(KEPT.__eq__)), WITHOUT_START)
+        fates = self._without_unclear(fates, functions, outcomes)
+        self.remarks += self._left_out.remarks()
         if FAULT in fates.distinct():
             steps = table.first_of(self._reading.fields("function"))
             functions = combined(_name_of_step, fates, functions, steps)
@@ -114,8 +114,6 @@ class RowMaker:
             table, numbers, functions.at(numbers), outcomes.at(numbers), self._clients.at(numbers), *nothing
         )
         rows, remarks = self._with_values(rows, fates.at(numbers))
-        if len(numbers) < len(table):
-            self.remarks += self._remarks_on_skipped(fates)
         self.remarks += remarks
         return replace(rows, process=self.clients.numbered(rows.process, rows.function))
 
@@ -174,7 +172,6 @@ class RowMaker:
                 numbers = picked(rows.numbers, places)
                 values = self._values(numbers, self._layout(function).fields, meaning)
                 parts.append(Group(places, function, meaning in ANSWERED, values))
-        self._kept = {part.function for part in parts}
         remarks = list(settle_spellings(parts))
         columns: dict[str, Any] = {}
         for name in NAMES:
@@ -201,7 +198,9 @@ class RowMaker:
         if len(roles["client"]) == 1 and str in table.spellings(roles["client"][0]).kinds:
             found["process"] = cells(roles["client"], _first)
         if roles["key"]:
-            found["key"] = cells(roles["key"], _key)
+            found["key"] = cells(
+                roles["key"], _key if self._is_whole or meaning == "invoke" else _repeated_key
+            )
         if self._is_whole or meaning == "invoke":
             found["value"] = cells(roles["argument"], lambda *values: _argument(roles["argument"], values))
             if any(roles[role] for role in TRANSFER):
@@ -215,60 +214,68 @@ class RowMaker:
             found["result"] = cells(roles["previous"] or roles["total"] or roles["result"], _first)
         return found
 
-    def _remarks_on_skipped(self, fates: Coded[int]) -> Iterator[str]:
-        table = self._table
-        unclear = self._unclear(fates)
-        if unclear and not self._skips_unclear:
-            lacking = self._reading.fields("function" if self._is_whole else "event")[0]
-            doubt = f"has fields of the log's operations, but no {lacking}"
-            lines = self._lines(each for each in unclear if table.source(each) == table.source(unclear[0]))
-            raise table.error(unclear[0], question(doubt, lines))
-        if unclear:
-            yield Caveat(f"{self._were_skipped(unclear)}, as {SKIP_OPTION} says")
-        skipped = column(sorted({*fates.where((SKIPPED, SKIPPED_AS_TOLD).__contains__)} - {*unclear}))
-        if not skipped:
-            return
-        if self._is_whole and all(client == NEMESIS for client in self._clients.at(skipped).distinct()):
-            yield Caveat(
-                f"{self._were_skipped(skipped)}: the faults of a nemesis are read only from a log that has "
-                "separate lines for invocations and completions"
-            )
-        else:
-            reason = "they are not operations" if skipped[1:] else "it is not an operation"
-            yield Caveat(f"{self._were_skipped(skipped)} because {reason}")
+    def _without_unclear(
+        self, fates: Coded[int], functions: Coded[str], outcomes: Coded[StatedMeaning]
+    ) -> Coded[int]:
+        """Hand all records that are no whole operations to `LeftOut`, and return what becomes of each."""
+        table, left_out = self._table, self._left_out
+        kept = fates.where(KEPT.__eq__)
+        if len(kept) < len(table):
+            self._leave_out_others(fates, kept, [*map(self._layout, functions.at(kept).distinct())])
+        meanings = outcomes.classify(lambda outcome: outcome[0])
+        for lost, numbers in cut_short(table, self._reading, kept, meanings):
+            doubt = f"seems to be cut off: it lacks the {lost} that the other operations have"
+            torn = [each for each in numbers if not left_out.admits(*self._place(each), doubt)]
+            fates = _with_fate(fates, column(torn), UNCLEAR)
+        if not self._is_whole and left_out.answer == "skip" and left_out.has_unclear_lines:
+            kinds = combined(_kind_of_event, fates, meanings)
+            strays = Pairs.of(self._clients.map(word_of), kinds).places_of(STRAYS)
+            for number in strays:
+                left_out.add_record(*self._place(number), "completes an operation that was skipped")
+            fates = _with_fate(fates, strays, UNCLEAR)
+        return fates
 
-    def _unclear(self, fates: Coded[int]) -> list[int]:
-        """Return the records that name no function or event, but may be pieces of operations.
+    def _leave_out_others(self, fates: Coded[int], kept: Column, layouts: list[Layout]) -> None:
+        table, reading = self._table, self._reading
+        others = fates.where(lambda fate: fate not in (KEPT, FAULT))
+        lacking = {
+            SKIPPED: reading.fields("function" if self._is_whole else "event"),
+            WITHOUT_CLIENT: reading.fields("client"),
+            WITHOUT_START: reading.fields("start") or reading.fields("end"),
+        }
+        pieces = may_be_pieces(table, others, kept, layouts)
+        faults = []
+        for number, is_piece in zip(others, pieces, strict=True):
+            fate = fates[number]
+            if self._is_whole and self._clients[number] == NEMESIS and fate != WITHOUT_START:
+                faults.append(table.lines[number])
+            elif fate in lacking and (is_piece or (fate != SKIPPED and (not kept or self._is_named(number)))):
+                doubt = f"has fields of the log's operations, but no {lacking[fate][0]}"
+                self._left_out.add_record(*self._place(number), doubt)
+            else:
+                self._left_out.add_record(*self._place(number))
+        if faults:
+            lines = f"line{'s' * (len(faults) > 1)} {listed_lines(sorted(set(faults)))}"
+            why = "read only from a log that has separate lines for invocations and completions"
+            self.remarks.append(Caveat(f"skipped {lines}: the faults of a nemesis are {why}"))
 
-        Such a record has a field with a role, other than the time of its line. Or else nothing shows that it
-        is the logger's own: it has no message, and no field that operations lack, but for a torn first one.
-        """
-        table = self._table
-        roles = ("client", "function", "event", "key", "argument", "expected", "result", "start", "end")
-        telling = {path for each in self._kept for role in roles for path in self._layout(each).fields[role]}
-        unmeant = fates.where(SKIPPED.__eq__)
-        if not telling or not unmeant:
-            return []
-        own = {path for paths in table.layouts.at(fates.where(KEPT.__eq__)).distinct() for path in paths}
+    def _is_named(self, number: int) -> bool:
+        """Return whether a record names a known function, and has no message that may be about one."""
+        has_message = any(map(vocabulary.MESSAGE.fits, self._table.layouts[number]))
+        return vocabulary.kind_of(self.functions[number]) is not None and not has_message
 
-        def is_unclear(paths: tuple[str, ...], client: Any, *has_role: bool) -> bool:
-            is_piece = len(paths) > 1 and own.issuperset(paths[1:]) and not any(map(MESSAGE.fits, paths))
-            return client != NEMESIS and (any(has_role) or is_piece)
+    def _place(self, number: int) -> tuple[str, int]:
+        return self._table.source(number), self._table.lines[number]
 
-        given = (table.column(path).at(unmeant).classify(is_given) for path in telling)
-        found = combined(is_unclear, table.layouts.at(unmeant), self._clients.at(unmeant), *given)
-        return list(picked(unmeant, found.where(bool)))
 
-    def _lines(self, records: Iterable[int]) -> list[int]:
-        return sorted(set(map(self._table.lines.__getitem__, records)))
+def _with_fate(fates: Coded[int], numbers: Column, fate: int) -> Coded[int]:
+    return Coded.merged(
+        len(fates), [(counting(len(fates)), fates), (numbers, Coded.same(fate, len(numbers)))]
+    )
 
-    def _were_skipped(self, records: Sequence[int]) -> str:
-        lines = self._lines(records)
-        if len(records) == 1:
-            return f"line {lines[0]} was skipped"
-        return (
-            f"{len(records):,} entries, in line{'s' * (len(lines) > 1)} {listed_lines(lines)}, were skipped"
-        )
+
+def _kind_of_event(fate: int, meaning: str) -> int:
+    return OTHER if fate != KEPT else BEGINS if meaning == "invoke" else ENDS
 
 
 def _name_of_step(fate: int, function: str, written: Any) -> str:
@@ -282,6 +289,11 @@ def _first(*values: Any) -> Any:
 
 def _key(*parts: Any) -> list[Any] | None:
     return list(parts) if any(map(is_given, parts)) else None
+
+
+def _repeated_key(*parts: Any) -> list[Any] | None:
+    """Return the key that a completion repeats. A part that it lacks may stand only in its invocation."""
+    return list(parts) if all(map(is_given, parts)) else None
 
 
 def _argument(paths: Sequence[str], values: Sequence[Any]) -> Any:

@@ -40,14 +40,18 @@ class Timeline:
     remarks: list[str]
 
 
-def of_events(rows: Rows, reading: Reading) -> Timeline:
-    """Return the timeline of a log that has a row for each invocation and each completion."""
+def of_events(rows: Rows, reading: Reading, *, has_gaps: bool) -> Timeline:
+    """Return the timeline of a log that has a row for each invocation and each completion.
+
+    If it `has_gaps`, where unclear lines were skipped, a completion may be missing in the native format too.
+    """
     begins = rows.outcome.classify(lambda outcome: outcome[0] == "invoke")
     kinds = combined(_kind, rows.process.classify(lambda process: process == NEMESIS), begins)
     times = as_integers(_stamps_of_events(rows, reading, begins), NO_TIME)
     pairs = Pairs.of(rows.process, kinds)
     interrupting = pairs.places_of(INTERRUPTS)
-    if not interrupting or (reading.fields("client") == ["process"] and reading.fields("event") == ["type"]):
+    is_native = reading.fields("client") == ["process"] and reading.fields("event") == ["type"]
+    if not interrupting or (is_native and not has_gaps):
         return Timeline(rows, pairs, times, {}, [])
     # Such a row stands twice: first it ends the operation that was given up.
     places = joined([interrupting, counting(len(rows))])

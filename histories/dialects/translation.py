@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from array import array
     from collections.abc import Collection, Iterator, Sequence
 
+    from ..readers.left_out import LeftOut
     from .outcomes import StatedMeaning
     from .reading import Reading
     from .records import Table
@@ -83,7 +84,7 @@ class Translation:
     """The entries of one log. Raises `HistoryError` for a record that doesn't fit the reading."""
 
     def __init__(
-        self, table: Table, reading: Reading, data_types: Collection[Collection[str]], *, skips_unclear: bool
+        self, table: Table, reading: Reading, data_types: Collection[Collection[str]], left_out: LeftOut
     ) -> None:
         """`data_types` has the functions of each built-in model that may judge the history."""
         self._table = table
@@ -94,7 +95,7 @@ class Translation:
         """The completions that were taken for timeouts, with the reasons."""
         self.layouts: dict[str, Layout] = {}
         self.is_whole = not reading.fields("event")
-        maker = RowMaker(table, reading, self._layout, skips_unclear=skips_unclear)
+        maker = RowMaker(table, reading, self._layout, left_out)
         rows = maker.rows()
         self.functions = maker.functions
         self.clients = maker.clients.names
@@ -108,7 +109,10 @@ class Translation:
             )
         )
         """Whether a delete that found no value can be checked as a cas."""
-        self.timeline = (timeline.of_operations if self.is_whole else timeline.of_events)(rows, reading)
+        if self.is_whole:
+            self.timeline = timeline.of_operations(rows, reading)
+        else:
+            self.timeline = timeline.of_events(rows, reading, has_gaps=left_out.has_unclear_lines)
 
     def _layout(self, function: str) -> Layout:
         if function not in self.layouts:

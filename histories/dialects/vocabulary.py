@@ -163,13 +163,13 @@ WHO_AND_WHEN = _set(
     " region zone az dc datacenter shard coordinator target client thread worker goroutine process pid tid"
     " session conn connection trace span correlation term attempt attempts retry retries retried tries hops"
     " latency duration dur elapsed took rtt time timestamp ts clock ns us ms nanos micros millis at level"
-    " severity logger caller nemesis fault"
+    " severity logger caller nemesis fault asctime levelname levelno"
 )
 QUALIFIERS = _set(
     "id name by from to is count num number index idx ip url role hint s sec secs seconds nano micro milli"
     " wall mono monotonic unix utc iso epoch start started end ended begin call return invoke complete"
     " completed finished logged sent received request req response resp op log remote local raft contacted"
-    " current"
+    " current repr"
 )
 SERIALS = _set("id seq seqno sequence index idx op operation request req uuid number num no")
 

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.decoding import as_text
 
 from ..errors import NoHistoryError
+from .binary import ARCHIVES, EXPECTED, what_it_is
 from .names import is_etcd, is_ours
 
 if TYPE_CHECKING:
@@ -54,9 +55,7 @@ PYTHON = re.compile(rb"\{'")
 PYTHON_LIST = re.compile(rb"\[\s*[\[({]*'")
 TITLE = re.compile(rb'(?:[^{=\n]*\n){1,20}?(?= *(?:[\[(]\s*)?\{\s*:| *\[\s*\{\s*"| *\{ *\r?\n\s*")')
 """Lines that can't hold an operation, above EDN or above JSON that has no line for each entry."""
-EXPECTED = "expected JSON lines, a JSON array, EDN, a table or a log"
 PAGES = (b"<!doctype html", b"<html")
-ARCHIVES = (b"PK\x03\x04", b"7z\xbc\xaf")
 
 
 def detect(source: Source) -> str:
@@ -67,10 +66,8 @@ def detect(source: Source) -> str:
     head = source.head.lstrip()
     if not head:
         return "jsonl"
-    if head.startswith(ARCHIVES) or head[257:262] == b"ustar":
-        raise NoHistoryError(
-            source.name, None, "this is an archive: unpack it, or save it as CSV if it is a spreadsheet"
-        )
+    if head.startswith(ARCHIVES) or head[257:262] == b"ustar" or head[:4].count(b"\0") == 2:
+        raise NoHistoryError(source.name, None, what_it_is(head))
     if head[:20].lower().startswith(PAGES):
         page = f"this is a web page, {EXPECTED}; beside Jepsen's timeline.html, the history is history.edn"
         raise NoHistoryError(source.name, None, page)
@@ -86,8 +83,7 @@ def detect(source: Source) -> str:
         return detect(source)
     if found is not None:
         return found
-    if b"\0" in head:
-        binary = f"this is a binary file, {EXPECTED}; of dbcop's formats, only JSON and text are read"
+    if binary := what_it_is(head):
         raise NoHistoryError(source.name, 1, binary)
     raise NoHistoryError(source.name, 1, f"the format is not recognised, {EXPECTED}; name it with --format")
 

@@ -4,8 +4,8 @@ r"""Jepsen's log: operations among whatever else was logged.
     2016-01-01 10:00:00,000{GMT}	INFO	[jepsen worker 3] jepsen.util: 3	:info	:write	4	:timed-out
 
 What follows the process is EDN: type, function, value and perhaps an error, separated by tabs or spaces.
-Lines without a process and a type go to `left_out.py`. A line that has both and can't be read is an error,
-since leaving it out would change the history. In a fail or an info a keyword stands in the place of the value
+Lines without a process and a type go to `left_out.py`. A line that has both and can't be read is unclear.
+In a fail or an info a keyword stands in the place of the value
 to give the reason (`:timed-out`); it is read as the error.
 """
 
@@ -15,7 +15,7 @@ import re
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from ..errors import HistoryError, TornHistoryError
+from ..errors import TornHistoryError
 from .edn import parse_forms
 from .edn_values import MapKeys
 from .json_lines import Batch
@@ -53,9 +53,12 @@ def read_jepsen_log(source: Source) -> Iterator[Batch]:
             try:
                 fields = parse_line(line, keys)
             except ValueError as error:
-                yield batch  # an earlier line may be wrong in another way
-                kind = TornHistoryError if block.torn else HistoryError
-                raise kind(source.name, number, str(error)) from error
+                yield batch
+                if block.torn:
+                    raise TornHistoryError(source.name, number, str(error)) from error
+                left_out.add(source.name, number, line.decode(), f"can't be read ({error})")
+                batch = Batch(number + 1, [])
+                continue
             if fields is not None and (
                 not COMMENTED.match(line) or left_out.admits(source.name, number, MARKED_AS_COMMENT)
             ):
@@ -66,9 +69,7 @@ def read_jepsen_log(source: Source) -> Iterator[Batch]:
             batch = Batch(number + 1, [])
             if fields is None and line.strip():
                 if block.torn:
-                    raise TornHistoryError(
-                        source.name, number, "torn last line, expected a newline at its end"
-                    )
+                    raise TornHistoryError(source.name, number, "expected a newline at its end")
                 text = line.decode()
                 left_out.add(source.name, number, text, TORN if PIECE.search(text) else "")
         left_out.know_lines(source.name, (line for line in block.lines if OPERATION.search(line.decode())))

@@ -31,6 +31,7 @@ class Names(NamedTuple):
     reading: Reading | None = None
     unclear_lines: Unclear | None = None
     unclear_words: Unclear | None = None
+    encoding: str | None = None
 
     def __bool__(self) -> bool:
         """Return whether they may change how a file in the native format is read."""
@@ -58,6 +59,13 @@ class Names(NamedTuple):
             words={**self.words, **dict(choice.words)},
             ignored=(*self.ignored, *choice.ignored),
         )
+
+
+def given_by(options: Names) -> frozenset[str]:
+    """Return the fields and words of a log that the user has named."""
+    named = [*(part for each in options.fields.values() for part in each.split("+")), *options.words]
+    named += [*options.reading.roles, *options.reading.functions] if options.reading else []
+    return frozenset({*named, *(each.rpartition(":")[2] for each in named)} - {""})
 
 
 def joined(pairs: Collection[tuple[str, str]]) -> dict[str, str]:
@@ -102,8 +110,3 @@ def is_etcd(entry: Mapping[str, Any]) -> bool:
     """Return whether an entry is an operation in a report of etcd's robustness tests."""
     asked = entry.get("Input")
     return isinstance(asked, dict) and "Type" in asked and "Txn" in asked and "Call" in entry
-
-
-def names_process(fields: Mapping[str, Any]) -> bool:
-    """Return whether an entry's process is a name or a float instead of an integer."""
-    return isinstance(fields["process"], str | float) and fields["process"] != "nemesis"

@@ -18,6 +18,8 @@ from splitbrain.limits import MEGABYTE, UNPACKED
 if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
 
+    from .pipes import Pipes
+
 SAMPLE_BYTES = 16 * MEGABYTE
 """Unpacked bytes after which the size of the whole is estimated."""
 GZIP, BZIP2, XZ = b"\x1f\x8b", b"BZh", b"\xfd7zXZ\x00"
@@ -32,12 +34,13 @@ class UnpackError(Exception):
 class Opened:
     """An open file whose `read` returns decompressed bytes. Pipes and devices work too."""
 
-    def __init__(self, path: str | os.PathLike[str]) -> None:
-        """Open the file, or raise OSError."""
-        self._file = Path(path).open("rb")  # noqa: SIM115 - `close` does it
+    def __init__(self, path: str | os.PathLike[str], pipes: Pipes | None = None) -> None:
+        """Open the file, or raise OSError. With `pipes`, a pipe begins at its first byte each time."""
+        is_pipe = not Path(path).is_file()
+        self._file = pipes.open(path) if pipes and is_pipe else Path(path).open("rb")  # noqa: SIM115 - see `close`
         try:
             head = self._file.peek(6)
-            self._size = os.fstat(self._file.fileno()).st_size
+            self._size = 0 if is_pipe else os.fstat(self._file.fileno()).st_size
         except OSError:
             self._file.close()
             raise

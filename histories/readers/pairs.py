@@ -21,17 +21,17 @@ from typing import TYPE_CHECKING, Any
 from ..coded import Coded, combined
 from ..dialects.opening import Fields
 from ..dialects.vocabulary import ERROR, MESSAGE, function_in, is_no_error, means_something
-from ..errors import HistoryError
-from .cells import FLAGS, from_json, parsed
+from ..errors import MalformedEntryError
+from .cells import FLAGS, NULLS, from_json, parsed
 from .dates import is_date
 from .left_out import COMMENT
 from .moments import Moments
 from .spellings import spelled
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Container, Sequence
 
-    from .names import Unclear
+    from .left_out import LeftOut
     from .source import Block
 
 # Groups repeat as `(?>(?:...)*)`, since Python before 3.11.5 matches `(?:...)*+` wrongly.
@@ -56,9 +56,7 @@ SEPARATOR = re.compile(r"(?>(?:[\s|,;()\[\]{}@]|[-=]>|\s-\s)*)")
 MAY_BE_JSON = re.compile(r'["\[{]|(?:-?[0-9][0-9.]*+(?:[eE][+-]?[0-9]+)?|true|false|null)$')
 INTEGER = re.compile(r"[1-9][0-9]{0,98}")
 SPECIAL = {
-    "": None,
-    "<nil>": None,
-    "NaN": None,
+    **dict.fromkeys(NULLS),
     "Infinity": float("inf"),
     "-Infinity": -float("inf"),
     **FLAGS,
@@ -66,39 +64,51 @@ SPECIAL = {
 QUOTED = re.compile(r"'[^']*'")
 BRACKETS = {"{": "}", "(": ")", "[": "]"}
 MIN_PAIRS = 3
-"""A line with fewer pairs is an entry only if their names mean something."""
+"""A line with fewer pairs is an entry only if their names mean something, or one of them is a message."""
 MAX_NAMES = 60
 """A block with more different names gets no pattern."""
 
 
 def names_operation(line: str) -> bool:
-    return _are_of_operation(name for name, _ in PAIR.findall(line))
+    return sum(means_something(name) for name, _ in PAIR.findall(line)) > 2
 
 
 def names_function(line: str) -> bool:
     return any(function_in(value) for _, value in PAIR.findall(line))
 
 
-def _are_of_operation(names: Iterable[str]) -> bool:
-    return sum(map(means_something, names)) > 2
+def _are_of_entry(names: Sequence[str], given: Container[str]) -> bool:
+    if len(names) >= MIN_PAIRS:
+        return True
+    is_message = len(names) > 1 and any(map(MESSAGE.fits, names))
+    return is_message or sum(means_something(name) or name in given for name in names) > 1
 
 
-def entry_in(
-    loose_words: Unclear | None, line: str, source: str, number: int
-) -> tuple[str, dict[str, Any]] | None:
+def is_entry(left_out: LeftOut, line: str) -> bool:
+    return _are_of_entry([name for name, _ in PAIR.findall(line)], left_out.given)
+
+
+def _may_be_operation(names: Sequence[str], values: Sequence[str], given: Container[str]) -> bool:
+    known = sum(means_something(name) or name in given for name in names)
+    return known > 2 or any(function_in(value) or value in given for value in values)
+
+
+def entry_in(left_out: LeftOut, line: str, source: str, number: int) -> tuple[str, dict[str, Any]] | None:
     """Return what stands before the pairs of a line, and the text of each value; None if it is no entry."""
     prefix, *parts = PAIR.split(line)
     names, values, gaps = parts[::3], parts[1::3], parts[2::3]
-    if len(names) < MIN_PAIRS and sum(map(means_something, names)) < 2:
+    if not _are_of_entry(names, left_out.given):
         return None
-    must_ask = loose_words is None and _are_of_operation(names)
+    loose_words = left_out.options.unclear_words
     for place, gap in enumerate(gaps):
         if gap != " " and not SEPARATOR.fullmatch(gap):
             whole = (values[place] + gap).rstrip("| \t\r").lstrip()
             is_clear = _takes_words(names[place], values[place], whole)
-            if must_ask and not is_clear:
-                raise HistoryError(source, number, _about_loose_words(names[place], values[place], gap))
-            if is_clear or loose_words != "skip":
+            if is_clear or loose_words == "read":
+                values[place] = whole
+            elif loose_words is None and _may_be_operation(names, values, left_out.given):
+                left_out.add_loose_words(source, number, _about_loose_words(names[place], values[place], gap))
+            elif loose_words is None:
                 values[place] = whole
     values = _without_punctuation(prefix, values)
     texts = dict(zip(names, values, strict=True))
@@ -137,7 +147,7 @@ def _with_repeated(names: Sequence[str], values: Sequence[str], source: str, num
         if not (earlier and means_something(name)):
             earlier.append(text)
         elif earlier != [text]:
-            raise HistoryError(source, number, f"{name} appears twice, as {earlier[0]} and as {text}")
+            raise MalformedEntryError(source, number, f"{name} appears twice, as {earlier[0]} and as {text}")
     return {name: ",".join(own) if len(set(own)) > 1 else own[0] for name, own in texts.items()}
 
 
@@ -164,9 +174,7 @@ class UsualNames:
         unmarked_prefix = rf"(?![^\S\n]*+(?:{COMMENT}))(?>(?:[^=\n#;}}]*[ \t](?<!// ))?)"
         self._pattern = rf"(?m)^(?:{unmarked_prefix}{''.join(pairs)}|.*)\n"
 
-    def texts_in(
-        self, block: Block, is_entry: Callable[[str, int], object]
-    ) -> tuple[list[int], Fields] | None:
+    def texts_in(self, block: Block, is_entry: Callable[[str], bool]) -> tuple[list[int], Fields] | None:
         """Return the lines of a block that are entries, and their texts; None if one doesn't fit."""
         if block.torn or len(self._names) < MIN_PAIRS:
             return None
@@ -180,7 +188,7 @@ class UsualNames:
         layouts = combined(lambda *has: tuple(compress(self._names, has)), *having)
         if others := layouts.where(lambda names: len(names) < MIN_PAIRS):
             lines = text.split("\n")
-            if any(is_entry(lines[place], block.first + place) for place in others):
+            if any(is_entry(lines[place]) for place in others):
                 return None
         places = layouts.where(lambda names: len(names) >= MIN_PAIRS)
         named = set(chain.from_iterable(layouts.at(places).distinct()))

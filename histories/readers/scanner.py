@@ -32,7 +32,7 @@ from .texts import TextSet, add
 
 if TYPE_CHECKING:
     from array import array
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
     from ..columns import Text
     from ..unread import Field
@@ -91,6 +91,7 @@ class _Shape(NamedTuple):
     error: Any = None
     unread: Mapping[Field, Any] | None = None
     nemesis: dict[str, Any] | None = None
+    invocation_fields: Collection[str] = ()
 
     @property
     def has_details(self) -> bool:
@@ -204,6 +205,7 @@ class _Scanner:
         else:  # it completes a function that was never invoked
             raise _GiveUp
         self._shapes.append(shape)
+        self._draft.invocation_fields.update(shape.invocation_fields)
         self._shape_columns.kind.append(shape.kind)
         self._shape_columns.f.append(function)
         self._shape_columns.remark.append(shape.has_details)
@@ -294,4 +296,5 @@ def _shape_of_client(fields: dict[str, Any]) -> _Shape:
     if take_plain(sample, entries, 0) < len(entries):
         raise _GiveUp
     kind = scan.INVOKE if is_invocation else sample.status[0]
-    return _Shape(kind, fields.get("f"), bool(sample.unapplied), sample.errors.get(0), sample.unread.get(0))
+    details = (bool(sample.unapplied), sample.errors.get(0), sample.unread.get(0))
+    return _Shape(kind, fields.get("f"), *details, invocation_fields=sample.invocation_fields)

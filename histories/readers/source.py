@@ -2,31 +2,37 @@
 
 Nothing here seeks, so pipes and devices work too. The first bytes stay available for format detection. The
 read size grows with the caller's unconsumed data, so even a file of one line takes linear time.
+
+Readers get whole characters in UTF-8, without the codes that colour a terminal.
 """
 
 from __future__ import annotations
 
 import codecs
 import os
+import re
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
-from splitbrain.decoding import CODE_PAGE, Decoder, as_text
+from splitbrain.decoding import as_text, encoding_of, line_ends
 from splitbrain.limits import LINE, MEGABYTE, default_memory_limit, resident_megabytes
 
-from ..errors import HistoryError, MemoryLimitError, TornHistoryError
+from ..errors import EncodingError, HistoryError, MemoryLimitError, NoHistoryError, TornHistoryError
+from .binary import what_it_is
 from .left_out import SAMPLE_LINES, LeftOut, names_in
 from .packed import Opened, UnpackError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterator
 
-    from .names import Unclear
+    from .pipes import Pipes
 
 CHUNK_BYTES = 1 << 18
 MARK = "\N{BYTE ORDER MARK}"
 """It begins a line where two files were joined, and is dropped there."""
-NO_BREAK_SPACE, ITS_SIGN = "\N{NO-BREAK SPACE}".encode(), "\N{OPEN BOX}".encode()
-"""Other code pages have a letter where Windows-1252 has this space. Nothing strips its sign."""
+COLOUR = r"\x1b(?:\[[0-9;:?]*+[A-Za-z]|\(B|\][^\a\x1b\n]*+(?:\a|\x1b\\))"
+"""Colours and movements of the cursor, and then titles and links."""
+MAX_COLOUR_CHARS = 1000
+"""So much of a chunk's end is searched for a code that the next chunk finishes."""
 
 
 class Entry(NamedTuple):
@@ -70,14 +76,15 @@ class Source:
         *,
         is_whole: bool = True,
         left_out: LeftOut | None = None,
-        loose_words: Unclear | None = None,
+        encoding: str | None = None,
+        pipes: Pipes | None = None,
         is_only_shown: bool = False,
         counts_lines: bool = True,
     ) -> None:
-        """Open a file. If it `is_only_shown`, no verdict rests on it, so it may be in several encodings."""
+        """Open a file. If it `is_only_shown`, no verdict rests on it, so wrong bytes are replaced."""
         self.left_out = left_out or LeftOut()
-        self.loose_words = loose_words
-        self._is_only_shown = is_only_shown
+        self._errors = "replace" if is_only_shown else "strict"
+        self._encoding = encoding
         self._max_memory_mb = max_memory_mb
         self.is_whole = is_whole
         """False if the history has further files."""
@@ -85,9 +92,8 @@ class Source:
         self.notes: list[str] = []
         self._newlines = 0
         self._has_ended_line = False
-        self._decoder = codecs.getincrementaldecoder("utf-8")()
         try:
-            self._file = Opened(path)
+            self._file = Opened(path, pipes)
         except (OSError, ValueError) as error:
             if isinstance(error, FileNotFoundError):
                 missing = "there is no such file. Check its name, and which folder you are in."
@@ -95,7 +101,12 @@ class Source:
             reason = error.strerror if isinstance(error, OSError) else error
             raise HistoryError(self.name, None, f"cannot be read: {reason}") from error
         self._ahead = b""
-        self.as_saved = Decoder(counts_lines=counts_lines)
+        self._as_saved: codecs.IncrementalDecoder | None = None
+        self._counts_lines = counts_lines
+        self._lines_read = 0
+        self._is_head = True
+        self._unfinished_colour = ""
+        self._ends_inside_character = False
         self._exhausted = False
         self._ends_lines_with_cr = False
 
@@ -146,11 +157,7 @@ class Source:
         text = ""
         while not text and not self._ended:
             data = self._take(size)
-            self._refuse_stray_line(HistoryError)
-            text = self._decoder.decode(data, final=self._ended)
-            is_line_start = self._has_ended_line
-            self._has_ended_line = text.endswith("\n") if text else is_line_start
-            text = (text.removeprefix(MARK) if is_line_start else text).replace(f"\n{MARK}", "\n")
+            text = data.decode()
         self._newlines += text.count("\n")
         return text
 
@@ -170,26 +177,15 @@ class Source:
             end = data.rfind(b"\n", len(rest)) + 1
             text, rest = data[:end], data[end:]
             if text:
-                yield self._without_marks(text), False
+                yield text, False
+        if self._ends_inside_character:
+            raise TornHistoryError(self.name, self._lines_read + 1, "it ends inside a character")
         if rest:
-            self._refuse_stray_line(TornHistoryError)
-            yield self._without_marks(rest), True
-
-    def _without_marks(self, lines: bytes) -> bytes:
-        if not self.as_saved.encoding:  # all was ASCII so far
-            return lines
-        return lines.removeprefix(codecs.BOM_UTF8).replace(b"\n" + codecs.BOM_UTF8, b"\n")
+            yield rest, True
 
     def _take(self, held: int) -> bytes:
         data, self._ahead = self._ahead or self._read_more(held), b""
-        # A writer that was killed may have left half of a character in the last line.
-        if not (self._exhausted and self.as_saved.stray_line == self.as_saved.line):
-            self._refuse_stray_line(HistoryError)
         return data
-
-    def _refuse_stray_line(self, kind: type[HistoryError]) -> None:
-        if self.as_saved.stray_line and not self._is_only_shown:
-            raise kind(self.name, self.as_saved.stray_line, self.as_saved.complaint)
 
     def _read_more(self, held: int) -> bytes:
         """Read more for a caller that holds `held` bytes of an unfinished line or entry."""
@@ -208,29 +204,47 @@ class Source:
         except OSError as error:
             raise HistoryError(self.name, None, f"reading failed: {error.strerror}") from error
         self._exhausted = len(data) < size
-        data = self._in_utf8(data)
+        data = self._plain(self._decoded(data)).encode()
         return data.replace(b"\r", b"\n") if self._ends_lines_with_cr else data
 
-    def _in_utf8(self, data: bytes) -> bytes:
-        was_decided = bool(self.as_saved.encoding)
+    def _decoded(self, data: bytes) -> str:
+        if self._as_saved is None:
+            self._encoding = encoding_of(data, self._encoding)
+            self._as_saved = codecs.getincrementaldecoder(self._encoding)(self._errors)
         try:
-            converted = self.as_saved.in_utf8(data, is_last=self._exhausted)
-        except UnicodeError as error:
-            raise HistoryError(self.name, None, f"the file is UTF-16, and damaged: {error}") from error
-        if self.as_saved.encoding != CODE_PAGE:
-            return converted
-        if not was_decided:
-            self.notes.append(f"{self.name} is not UTF-8, so it was read as Windows-1252")
-        return converted.replace(NO_BREAK_SPACE, ITS_SIGN)
+            text = self._as_saved.decode(data)
+        except UnicodeDecodeError as error:
+            if self._is_head and (what := what_it_is(data)):
+                raise NoHistoryError(self.name, None, what) from error
+            before = error.object[: error.start].decode(error.encoding, "replace")
+            raise self._not_text(self._lines_read + line_ends(before) + 1) from error
+        except UnicodeError as error:  # UTF-16 without its mark
+            raise self._not_text(1) from error
+        self._is_head = False
+        # A writer that was killed may have left half of a character in the last line.
+        self._ends_inside_character = self._exhausted and bool(self._as_saved.getstate()[0])
+        self._lines_read += line_ends(text) if self._counts_lines else 0
+        return text
 
+    def _not_text(self, line: int) -> HistoryError:
+        name = str(self._encoding).removesuffix("-sig").upper()
+        return EncodingError(
+            self.name,
+            line,
+            f"not {name}. If the whole file is in another encoding, name that, as in --encoding cp1252 for "
+            "Western European Windows. If only some of its lines are, save all of it as UTF-8",
+        )
 
-def refuse_mixed_encodings(sources: Iterable[Source]) -> None:
-    """Raise `HistoryError` if one file of a history has letters in a code page, and another in Unicode.
-
-    The code page is only a guess, so equal letters in the two might differ.
-    """
-    by_kind = {each.as_saved.encoding == CODE_PAGE: each for each in sources if each.as_saved.first_letter}
-    if len(by_kind) > 1:
-        guessed, known = by_kind[True], by_kind[False]
-        mixed = f"not UTF-8, but {known.name} is in Unicode; save all files of the history as UTF-8"
-        raise HistoryError(guessed.name, guessed.as_saved.first_letter, mixed)
+    def _plain(self, text: str) -> str:
+        """Return some text without colours, and without the byte order marks of joined files."""
+        text, self._unfinished_colour = self._unfinished_colour + text, ""
+        if "\x1b" in text:
+            text = re.sub(COLOUR, "", text)
+            begun = text.find("\x1b", max(text.rfind("\n") + 1, len(text) - MAX_COLOUR_CHARS))
+            if begun >= 0 and not self._exhausted:
+                text, self._unfinished_colour = text[:begun], text[begun:]
+        is_line_start = self._has_ended_line
+        self._has_ended_line = text.endswith("\n") if text else is_line_start
+        if MARK not in text:
+            return text
+        return (text.removeprefix(MARK) if is_line_start else text).replace(f"\n{MARK}", "\n")

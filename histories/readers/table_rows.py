@@ -2,7 +2,8 @@
 
 Empty rows and rulers hold nothing. Titles above the header, comments, repeated headers and rows of totals go
 to `left_out.py`. If such a line has a cell for each column, it is unclear, unless those cells show that it is
-no operation: most are empty, or they lack a function or a time. Any other line is a row, or an error.
+no operation: most are empty, or they lack a function or a time. A line with too few or too many cells is
+unclear too, unless it is a mere sentence. Any other line is a row.
 """
 
 from __future__ import annotations
@@ -14,10 +15,10 @@ from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..dialects.vocabulary import CLIENT, END, EVENT, FUNCTION, START, TIME, function_in, is_status
-from ..errors import HistoryError
+from ..errors import HistoryError, TornHistoryError
 from .aligned import Aligned
 from .cells import NULLS, NUMBER
-from .left_out import MARKED_AS_COMMENT
+from .left_out import MARKED_AS_COMMENT, SAMPLE_LINES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -79,9 +80,13 @@ class Rows:
                     text = "".join(with_quotes.pop(number, "") for number in range(first, line + 1))
                     quoted = _quoted(text, separator)
                 if self._is_usual(row) or self._is_row(row, first, is_quoted=bool(quoted and quoted[0])):
+                    if first <= self._header.line + SAMPLE_LINES:
+                        self._left_out.know_lines(self._source.name, [separator.join(row).encode()])
                     yield first, row, quoted
         except csv.Error as error:
-            raise HistoryError(self._source.name, line + 1, f"not a row of a table: {error}") from error
+            is_torn = "end of data" in str(error) and rows.line_num == line + 1
+            kind = TornHistoryError if is_torn else HistoryError
+            raise kind(self._source.name, line + 1, f"not a row of a table: {error}") from error
 
     def _is_usual(self, row: list[str]) -> bool:
         """Return whether some cells are a row at first sight."""
@@ -105,14 +110,23 @@ class Rows:
             return False
         if self._is_left_out(cells, line, is_quoted=is_quoted):
             return False
-        if self._header.separator == "|":
-            self._left_out.know_lines(self._source.name, ["|".join(row).encode()])
         if not self._has_rows:
             self._match_last_separator(cells)
-            self._has_rows = True
         if len(cells) != len(self.names) or (self._ends_with_separator and cells[-1]):
-            raise HistoryError(self._source.name, line, self._misfit(cells))
+            doubt = "" if self._is_sentence(cells) else f"is no row: {self._misfit(cells)}"
+            self._left_out.add(self._source.name, line, self._header.separator.join(row), doubt)
+            return False
+        self._has_rows = True
         return True
+
+    def _is_sentence(self, cells: list[str]) -> bool:
+        """Return whether a line is a message between the rows: words without a separator or a function."""
+        words = re.findall(r"[^\W\d]{2,}", cells[0])
+        is_plain = len(cells) == 1 and not re.search(r'["\n\t;|]|,\S', cells[0])
+        return is_plain and " " in cells[0] and len(words) > 1 and not any(map(self._names_function, words))
+
+    def _names_function(self, word: str) -> bool:
+        return function_in(word) is not None or word in self._left_out.given
 
     def _is_left_out(self, cells: list[str], line: int, *, is_quoted: bool) -> bool:
         """Return whether a line below the header is not read as a row."""
@@ -149,6 +163,8 @@ class Rows:
     def _mark_of(self, cells: list[str], *, is_quoted: bool) -> str:
         """Return what some cells are marked as, if they are a comment or a row of totals."""
         label, *others = filter(None, cells)
+        if label in self._left_out.given and self._fits(cells):
+            return ""
         if TOTAL.fullmatch(label) and all(map(NUMBER.fullmatch, others)):
             return MARKED_AS_TOTAL
         if NUMBERED.fullmatch(cells[0]) and not self._has_bare_numbers:
@@ -172,7 +188,7 @@ class Rows:
         functions, clients = below(FUNCTION, EVENT), below(CLIENT)
         times = [cell for cell in below(START, END, TIME) if cell not in NULLS]
         is_label = all(TOTAL.fullmatch(cell) for cell in functions if cell) and not any(clients)
-        names_function = any(map(function_in, cells))
+        names_function = any(map(self._names_function, cells))
         lacks_function = bool(functions) and (not any(functions) or (bool(clients) and is_label))
         needs_time = bool(times) or all(map(below, (START, END)))
         lacks_time = needs_time and not re.search("[0-9]", "".join(times))

@@ -173,12 +173,16 @@ def test_a_result_inside_a_reply_is_offered():
     [
         [{"op": "write", "value": 1, "realTime": [0, 1]}],
         rows(("append", 1), ("append", 2), ("read", [2, 1]), key=0),
-        [*steps(), {"event": "get_done", "entry": {"client": 1}}],
     ],
 )
 def test_a_shape_that_no_option_reads_is_sent_to_the_manual(lines):
     with pytest.raises((splitbrain.HistoryError, splitbrain.UsageError), match=CONVERSION_GUIDE):
         splitbrain.check(lines)
+
+
+def test_a_completion_without_its_client_is_a_question():
+    with pytest.raises(splitbrain.HistoryError, match=r"but no client.*--unclear-lines skip"):
+        splitbrain.check([*steps(), {"event": "get_done", "entry": {"client": 1}}])
 
 
 @pytest.mark.costly

@@ -325,7 +325,7 @@ def test_a_bank_with_other_names_for_its_accounts_is_told_the_option_that_reads_
 
 def test_a_skipped_row_of_the_nemesis_says_which_logs_have_faults(check):
     code, said = check(whole(PUT, {"client": "nemesis", "op": "partition"}, FOUND))
-    assert (code, "line 2 was skipped: the faults of a nemesis are read only from" in said) == (0, True)
+    assert (code, "skipped line 2: the faults of a nemesis are read only from" in said) == (0, True)
 
 
 def timed_out(*calls):

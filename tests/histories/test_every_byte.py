@@ -223,15 +223,16 @@ def as_maps(*records):
 @pytest.mark.parametrize("form", [as_pairs, as_table, as_maps])
 def test_a_letter_of_another_code_page_is_no_space(write, form):
     words = ("\u043e\u043d", "\u043e\u043d\u0430")  # the last letter is the byte of a no-break space
-    assert splitbrain.check(write(form(*stale(*words)).encode("cp866"))).valid is False
+    assert splitbrain.check(write(form(*stale(*words)).encode("cp866")), encoding="cp866").valid is False
 
 
 @pytest.mark.parametrize("encodings", [("utf-8", "cp1252"), ("cp1252", "utf-8")])
 def test_two_encodings_are_refused_with_the_line(write, refusal, encodings):
     lines = as_pairs(*stale("café", "thé")).splitlines(keepends=True)
     parts = [line.encode(encoding) for line, encoding in zip(lines, encodings, strict=False)]
-    assert refusal(b"".join(parts)).line == 2
-    with pytest.raises(HistoryError, match="line 1: not UTF-8, but"):
+    stray = encodings.index("cp1252")
+    assert refusal(b"".join(parts)).line == stray + 1
+    with pytest.raises(HistoryError, match=f"part {stray}, line 1: not UTF-8"):
         read_files([write(part, f"part {at}") for at, part in enumerate(parts)])
 
 

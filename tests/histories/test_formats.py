@@ -121,7 +121,7 @@ def test_unknown_options_are_a_mistake_of_the_program(write):
         read_history(write(JSON_LINES), keyed="maybe")
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-32"])
 def test_what_windows_saves_is_read(encoding, write):
     text = JSON_LINES.replace("\n", "\r\n").encode(encoding)
     assert [each.value for each in read_history(write(text))] == [
@@ -129,8 +129,8 @@ def test_what_windows_saves_is_read(encoding, write):
     ]
 
 
-def test_a_damaged_file_in_utf_16_is_named_as_such(refusal):
-    assert "the file is UTF-16, and damaged" in refusal(JSON_LINES.encode("utf-16")[:-1]).message
+def test_a_file_in_utf_16_may_be_torn_too(refusal):
+    assert "ends inside a character" in refusal(JSON_LINES.encode("utf-16")[:-1]).message
 
 
 @pytest.mark.slow
@@ -160,7 +160,7 @@ def test_a_missing_file_is_refused_in_a_sentence(tmp_path):
     ("content", "line"),
     [
         (JSON_LINES + '{"process": 1, "type": }\n', 7),
-        (JSON_LINES + "[1]\n", 7),
+        (JSON_LINES + '[{"process": 1}]\n', 7),
         ('[{"process": 0,\n"type": "invoke",\n"f": "read"},\n{"process": 0\n "type"}]', 5),
         ('[{"process": 0, "type": "invoke", "f": "read"}\n,\n\n3]', 4),
         ('[{"process": 0, "type": "invoke", "f": "read"}]\n\nmore', 3),

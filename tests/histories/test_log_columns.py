@@ -12,6 +12,7 @@ from splitbrain.histories import HistoryError, Names, read_history, reading
 from splitbrain.histories.coded import Coded, combined
 from splitbrain.histories.dialects import filling, opening
 from splitbrain.histories.readers import csv_table, json_array, json_lines, log_lines, pairs, source, times
+from splitbrain.histories.readers.left_out import listed_lines
 from splitbrain.histories.readers.moments import Moments
 from tests.histories.odd_logs import CLOCKS, ODD_VALUES, odd_log, odd_records
 
@@ -81,7 +82,8 @@ def test_each_record_is_in_an_operation_or_has_a_remark(seed, write):
     skipped = [note for note in history.notes if "skipped" in note]
     assert len(skipped) == bool(left_out)
     if left_out:
-        assert skipped[0].startswith(f"line {left_out[0]} " if len(left_out) == 1 else f"{len(left_out)} ")
+        assert skipped[0].startswith(f"skipped {len(left_out)} ")
+        assert skipped[0].endswith(listed_lines(left_out))
     assert all_of(pickle.loads(pickle.dumps(history))) == all_of(history)
 
 

@@ -127,7 +127,7 @@ def test_a_put_that_answered_false_may_or_may_not_have_happened(check, read, val
 def test_a_log_skips_other_objects_unless_they_look_like_operations(check):
     operations = lines(("write", 1, 1), ("read", None, 1), prefix="INFO ")
     verdict = check('INFO {"nodes": 3}\n' + operations)
-    assert (verdict.valid, "line 1 was skipped" in " ".join(verdict.remarks)) == (True, True)
+    assert (verdict.valid, "which are no operations: 1" in " ".join(verdict.remarks)) == (True, True)
     with pytest.raises(splitbrain.HistoryError, match=r"line 1: .* but no type"):
         check('INFO {"f": "read", "value": 5}\n' + operations)
 

@@ -95,12 +95,12 @@ def test_a_guess_about_a_comma_is_stated(write):
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        (f"{NAMES}a,write,1,1,2\nb,read,1,,4\n", "line 3: the start is empty"),
-        (f"{NAMES}a,write,1,NaN,2\n", "line 2: the start is empty or not a number"),
+        (f"{NAMES}a,write,1,1,2\nb,read,1,,4\n", "line 3: .* but no start"),
+        (f"{NAMES}a,write,1,NaN,2\n", "line 2: .* but no start"),
         (f"{NAMES}a,write,1,inf,2\n", 'line 2: the start is "inf"'),
         (f"{NAMES}a,write,1,1,2\nb,read,7,3,NaN\n", "line 3: .* its end is empty"),
         ("client,op,value,end,duration\na,write,1,5,\n", "line 2: the start is empty"),
-        ('{"client": 1, "op": "write", "value": 1, "start": null, "end": 2}\n', "line 1: the start is empty"),
+        ('{"client": 1, "op": "write", "value": 1, "start": null, "end": 2}\n', "line 1: .* but no start"),
     ],
 )
 def test_a_missing_time_names_its_line(write, text, words):

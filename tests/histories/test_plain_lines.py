@@ -42,7 +42,7 @@ def answer(read, path):
     try:
         history = read(path)
     except HistoryError as error:
-        return str(error).replace("torn last line: ", "")
+        return str(error)
     return (list(map(repr, history)), history.nemesis, history.functions, history.keys, list(history.key))
 
 
@@ -94,11 +94,12 @@ def test_a_block_of_lines_is_read_as_its_lines_are(seed):
             path.write_text(disturbed(rng, plain(rng)), encoding="utf-8")
             fast = answer(lambda path: read_history(path, format="jsonl"), path)
             slow = answer(one_by_one, path)
-            is_foreign = "no field was recognised" in str(fast) or re.search(
-                r'line 1: "(type|process)" is missing', str(slow)
-            )
-            if isinstance(slow, str) and (is_foreign or LOG in fast):
-                continue  # refused in other words, as the first line or this one has nothing of ours
+            is_foreign = re.search(r'"(type|process)" is missing|"process" is ["\d]', str(slow))
+            if isinstance(slow, str) and (is_foreign or "no field was recognised" in str(fast)):
+                continue  # it is read as records
+            if "expected a JSON object" in str(slow):
+                assert isinstance(fast, str) or "no operations" in str(read_history(path, "jsonl").notes)
+                continue
             if re.match(r'.*"process": ?1\.0', path.read_text()):
                 continue  # a file that begins so is from pandas, and its times are read differently
             assert fast == slow, path.read_text()
@@ -106,9 +107,11 @@ def test_a_block_of_lines_is_read_as_its_lines_are(seed):
     assert accepted > 500
 
 
-def test_lines_without_an_object_are_answered_with_the_way_to_leave_them_out(tmp_path):
+def test_pieces_of_objects_are_answered_with_the_way_to_leave_them_out(tmp_path):
     path = tmp_path / "history"
-    path.write_text('{"process":0,"type":"invoke","f":"a"}\nready\n{"process":0,"type":"ok","f":"a"}\n')
+    path.write_text(
+        '{"process":0,"type":"invoke","f":"a"}\ns":0,"f":"a"}\n{"process":0,"type":"ok","f":"a"}\n'
+    )
     with pytest.raises(HistoryError, match=LOG):
         read_history(path)
     history = read_history(path, names=Names(unclear_lines="skip"))
@@ -138,7 +141,10 @@ def test_lines_that_are_objects_only_together_are_refused(tmp_path, text):
     path.write_text(text)
     with pytest.raises(HistoryError):
         read_history(path, format="jsonl")
-    assert answer(lambda path: read_history(path, format="jsonl"), path) == answer(one_by_one, path)
+    place, _, mistake = answer(one_by_one, path).partition(": ")
+    refusal = answer(lambda path: read_history(path, format="jsonl"), path)
+    assert refusal.startswith(place)
+    assert mistake in refusal
 
 
 def test_an_error_deep_in_a_long_file_names_its_line(tmp_path):

@@ -12,7 +12,8 @@ from hypothesis import HealthCheck, assume, example, given, settings
 from hypothesis import strategies as st
 
 from splitbrain.histories import FORMATS, HistoryError, Journal, build_history, read_history
-from splitbrain.histories.reading import CONDITION
+from splitbrain.histories.dialects.further_fields import is_note
+from splitbrain.histories.unread import set_fields
 
 QUICK = settings(max_examples=120, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 TEXT = st.text(st.characters(exclude_categories=["Cs"]), max_size=12)
@@ -53,7 +54,7 @@ def well_formed_lines(draw):
         if each["type"] == "invoke"
     ]
     assume(all(are_pairs) or 2 * sum(are_pairs) < len(are_pairs))
-    assume(not CONDITION.search(json.dumps(lines).encode()))  # such a file is read as a log
+    assume(all(is_note(name) for each in lines if each["type"] == "invoke" for name in set_fields(each)))
     return lines
 
 

@@ -6,12 +6,12 @@ import json
 import re
 from typing import TYPE_CHECKING
 
-from ...decoding import Decoder, as_text
+from ...decoding import encoding_of
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-DECLARATION = re.compile(rb'"format"\s*:\s*"splitbrain-replay"')
+DECLARATION = re.compile(r'"format"\s*:\s*"splitbrain-replay"')
 HEAD_BYTES = 1 << 20
 """Bytes that are looked at. The format comes first, unless a tool has sorted the keys."""
 
@@ -22,14 +22,14 @@ def is_replay_file(path: Path) -> bool:
         if not path.is_file():
             return False
         with path.open("rb") as file:
-            head = file.read(HEAD_BYTES)
-        head = Decoder().in_utf8(head, is_last=len(head) < HEAD_BYTES)
-    except (OSError, UnicodeError):
+            data = file.read(HEAD_BYTES)
+    except OSError:
         return False
+    head = data.decode(encoding_of(data), "replace")  # the file's reader refuses what is no text
     if not DECLARATION.search(head):
         return False
     try:  # a history may hold these words in a value
-        first, _ = json.JSONDecoder().raw_decode(as_text(head).lstrip())
+        first, _ = json.JSONDecoder().raw_decode(head.lstrip())
     except (ValueError, RecursionError):
-        return head.lstrip().startswith(b"{")
+        return head.lstrip().startswith("{")
     return isinstance(first, dict) and first.get("format") == "splitbrain-replay"

@@ -25,6 +25,7 @@ ELSEWHERE = {
     "missing": "tests/analysis/test_missing.py",
     "properties": "tests/judging/test_other_claims.py",
     "format": "tests/analysis/test_injected_bugs.py",
+    "encoding": "tests/support/test_decoding.py",
     "unclear_lines": "tests/histories/test_lines_that_are_no_records.py",
     "unclear_words": "tests/histories/test_plain_lines.py",
 }
