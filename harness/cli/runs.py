@@ -193,23 +193,33 @@ def compare(one: Path, other: Path, *, json_output: bool) -> None:
 @runs.command()
 @store_option
 @share_option
-def mask(store: Path, shared: tuple[str, ...]) -> None:
+@click.option(
+    "--keep-committed",
+    is_flag=True,
+    help="Keep the values that are committed in a TOML or YAML file of this checkout. The jobs of"
+    " `splitbrain ci` do that, so that the next night can replay.",
+)
+def mask(store: Path, shared: tuple[str, ...], *, keep_committed: bool) -> None:
     """Take private files and secrets out of a store before you pass it on, as in the artifact of a CI job.
 
     A run's logs and settings are masked when it ends. This also masks its history, its copy of your code, and
     the reports, and does so for runs that were killed or are of earlier releases. A file of a node's data
     that holds a secret is deleted, since masking would damage it.
 
-    The values of settings and of servers' variables go too, unless they are known to be harmless. A value
-    that is committed in a TOML or YAML file of this checkout stays, so that the next night can replay.
+    All else that the nodes were given goes too, unless it is known to be harmless: the values in settings,
+    variables, commands and files.
     """
     from ..spec.sharing import mask_folder, secrets_to_withhold
 
     require_store(store)
     if not is_store(store):
         raise UsageError(f"{store} holds other files than runs, which would be changed too; name a store.")
-    secrets = secrets_to_withhold(store, shared, stays_with_checkout=True)
-    emit("\n".join(mask_folder(store, secrets).sentences()) or f"{store} holds no known secret.")
+    secrets = secrets_to_withhold(store, shared, keeps_committed=keep_committed)
+    sentences = list(mask_folder(store, secrets).sentences())
+    if secrets.committed:
+        names = ", ".join(sorted(secrets.committed))
+        sentences.append(f"Kept, because it is committed in this checkout: the value of {names}.")
+    emit("\n".join(sentences) or f"{store} holds no known secret.")
 
 
 @runs.command()

@@ -3,18 +3,24 @@
     nodes/N/start.json        its command, environment, files and folders
     nodes/N/struck/PID.tar    its data as the last strike left it (`agent/disk/struck_folders.py`)
 
-A valid run keeps neither, nor the data that came from hosts or namespaces (`agent/node_data.py`). It keeps
-only a server's variables, which have to be masked in its logs when it is passed on (`spec/withholding.py`).
+A valid run keeps no data after a crash, nor the data that came from hosts or namespaces
+(`agent/node_data.py`). Every run keeps its `start.json`, and so does a failed start, since that tells what
+has to be masked in its logs when it is passed on (`spec/given.py`).
 """
 
 from __future__ import annotations
 
-import json
+import os
+import re
 import shutil
 from typing import TYPE_CHECKING, Any
 
 from ..agent.disk.struck_folders import STRUCK
 from ..agent.node_data import DATA, LEFT_OUT
+from ..plugins.allowed_code import CODE
+from ..spec.given import MORE, START
+from ..spec.run_code import stored_code
+from ..support.user_secrets import is_place
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -24,12 +30,13 @@ if TYPE_CHECKING:
     from ..support.user_secrets import Secrets
     from ..verdict import Verdict
 
-START = "start.json"
+_VARIABLE = re.compile(rb"""(?:["'$]|\$\{)([A-Za-z]\w+)""")
 
 
 def write_starts(directory: RunDirectory, launches: Mapping[str, Launch], secrets: Secrets) -> None:
-    """Write down how each server is started, with placeholders for the secrets."""
+    """Write down all that each server is given, with placeholders for the secrets."""
     public = secrets.mask
+    shell = _read_from_shell(directory)
     for name, launch in launches.items():
         if "restart_command" not in launch:
             continue
@@ -44,16 +51,46 @@ def write_starts(directory: RunDirectory, launches: Mapping[str, Launch], secret
             start["path"] = launch["path"]
             start["files"] = {path: public(text) for path, text in launch["files"].items()}
             start["prepare"] = [list(map(public, words)) for words in launch["prepare"]]
-        (directory.nodes / name).mkdir(exist_ok=True)
+        if more := _all_else(launch, start, shell, secrets):
+            start[MORE] = more
+        (directory.nodes / name).mkdir(parents=True, exist_ok=True)
         directory.write(f"nodes/{name}/{START}", {"version": 1, **start, "image": image})
 
 
-def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
-    """Delete what a run saved for debugging its servers, unless the verdict needs it.
+def _read_from_shell(directory: RunDirectory) -> dict[str, str]:
+    """Return the variables of our own shell that the adapter names, unless they only name a folder.
 
-    A copy of a data folder is kept only if the verdict names it. The record of how each server was started is
-    kept only if the run failed, or the server has variables.
+    It may hand them to a node in another form, such as Base64, or through a client.
     """
+    copies = (directory.path / CODE / file.path for file in stored_code(directory.path) if not file.program)
+    names = {os.fsdecode(name) for copy in copies for name in _VARIABLE.findall(copy.read_bytes())}
+    named = {name: os.environ[name] for name in sorted(names & os.environ.keys())}
+    return {name: value for name, value in named.items() if "://" in value or not is_place(value)}
+
+
+def _all_else(
+    launch: Launch, start: Mapping[str, Any], shell: Mapping[str, str], secrets: Secrets
+) -> dict[str, Any]:
+    """Return the commands, files and variables of a launch that `start` doesn't show."""
+    upgraded = launch.get("upgraded")
+    commands = [launch.get("version_command") or []]
+    commands += [words for steps in launch.get("faults", {}).values() for words in steps.values()]
+    mounts = launch.get("container", {}).get("mounts", ())
+    files = {mount["target"]: mount["text"] for mount in mounts if "text" in mount}
+    for each in filter(None, (None if "command" in start else launch, upgraded)):
+        commands += [each["start"], each["restart_command"], *each["prepare"]]
+        files |= each["files"]
+    variables = {**shell, **(upgraded["environment"] if upgraded else {})}
+    more = {
+        "commands": [list(map(secrets.mask, words)) for words in commands if words],
+        "files": {path: secrets.mask(text) for path, text in files.items()},
+        "environment": {name: secrets.mask(value) for name, value in variables.items()},
+    }
+    return {kind: given for kind, given in more.items() if given}
+
+
+def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
+    """Delete the copies of data folders that a run has saved, except those which its verdict names."""
     folders = (verdict.context or {}).get("strike", {}).get("folders", {})
     named = {directory.path / path for path in folders.values()}
     for folder in directory.nodes.glob(f"*/{STRUCK}"):
@@ -62,10 +99,6 @@ def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
             continue
         for archive in archives - named:
             archive.unlink()
-    if verdict.valid is not False:
-        for start in directory.nodes.glob(f"*/{START}"):
-            if not json.loads(start.read_bytes()).get("environment"):
-                start.unlink()
 
 
 def drop_fetched_data(directory: RunDirectory) -> None:

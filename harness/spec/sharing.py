@@ -12,7 +12,6 @@ from __future__ import annotations
 import io
 import json
 import shutil
-import sys
 import tempfile
 from contextlib import suppress
 from pathlib import Path
@@ -21,7 +20,7 @@ from zipfile import ZIP_DEFLATED, ZipFile
 
 from ..errors import UsageError, writing
 from ..plugins.allowed_code import CODE, digest
-from ..store.directory import RunDirectory
+from ..store.directory import TRIED, RunDirectory
 from ..store.masking import (
     holds_secret,
     is_data,
@@ -36,22 +35,23 @@ from ..store.withheld import WITHHELD, Withheld
 from ..support.files import replace_file
 from ..support.kept_secrets import concealed, known_secrets
 from ..support.private_files import SECRET_FILE, private_files
-from ..support.typed_json import to_json
+from ..support.typed_json import from_json, to_json
+from .given import FAILED_START, START, Given
 from .harmless import Vocabulary, built_in_sources
 from .record import RUN, describe, record_digest, stored_record
-from .run_code import folders_of, named_in_source, stored_code
+from .run_code import SourceFile, folders_of, named_in_source, stored_code
 from .withholding import Withholding, withhold_in_document
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterator
 
     from ..support.user_secrets import Secrets
-    from .run_code import SourceFile
 
 SHARED = ("*", "certificates/*", "nodes/*", "nodes/*/*")
 DERIVED = ("*.html", "*.tar", "*.md", "plan.json", "simulated-*", "shrunk-*", "*.shrunk.*")
 """Files that are made from a run, or are too large to share."""
 HOLDS_SECRET = "it holds a secret, and can't be masked"  # noqa: S105  a reason
+NOT_RECORDED = "an earlier release did not record which values it may hold"
 
 
 def copy_run(run: Path, target: Path) -> None:
@@ -86,6 +86,8 @@ def secrets_of(top: Path) -> Secrets:
     secrets = known_secrets(folder for files in code.values() for folder in folders_of(files))
     for file in top.glob("campaigns/*/campaign.json"):
         secrets.add_assigned(str(_document(file).get("plan", "")))
+    for folder in _failed_starts_in(top):
+        secrets.add_assigned(json.dumps(_document(folder / TRIED).get("spec")))
     seen = set()
     for run in runs:
         secrets.add_assigned(json.dumps(_spec_of(run).get("settings")))
@@ -98,28 +100,25 @@ def secrets_of(top: Path) -> Secrets:
     return secrets
 
 
-def secrets_to_withhold(
-    top: Path, shared: Collection[str] = (), *, stays_with_checkout: bool = False
-) -> Secrets:
+def secrets_to_withhold(top: Path, shared: Collection[str] = (), *, keeps_committed: bool = False) -> Secrets:
     """Return the `secrets_of` a run or a store, with all values in it that are not known to be harmless.
 
     The other arguments are those of `Withholding`.
     """
     secrets = secrets_of(top)
-    withholding = Withholding(secrets, shared, stays_with_checkout=stays_with_checkout)
     sources: dict[tuple[str, ...], list[bytes]] = {}
+    given = []
     for run in _runs_in(top):
         spec = _spec_of(run)
-        starts = list(map(_document, sorted(run.glob("nodes/*/start.json"))))
-        if not spec.get("settings") and not any(start.get("environment") for start in starts):
-            continue
-        code = stored_code(run)
-        if (version := tuple(file.sha256 for file in code)) not in sources:
-            sources[version] = _public_source(run)
-        vocabulary = _vocabulary(spec, starts, code, sources[version])
-        withholding.add_settings(spec.get("settings") or {}, vocabulary)
-        for start in starts:
-            withholding.add_variables(start.get("environment") or {}, vocabulary)
+        starts = list(map(_document, sorted(run.glob(f"nodes/*/{START}"))))
+        if spec.get("settings") or starts:
+            code = stored_code(run)
+            if (version := tuple(file.sha256 for file in code)) not in sources:
+                sources[version] = _public_source(run)
+            given.append(Given(spec, starts, code, sources[version]))
+    given += map(_given_at_failed_start, _failed_starts_in(top))
+    withholding = Withholding(secrets, shared, keeps_committed=keeps_committed)
+    withholding.add_given(given)
     if not (top / RUN).is_file():
         tested = [file.read_bytes() for file in top.glob("campaigns/*/sources/**/*.py")]
         known = [*tested, *built_in_sources([]), *(text for texts in sources.values() for text in texts)]
@@ -127,22 +126,27 @@ def secrets_to_withhold(
     return secrets
 
 
-def _vocabulary(
-    spec: dict[str, Any], starts: list[dict[str, Any]], code: Sequence[SourceFile], sources: list[bytes]
-) -> Vocabulary:
-    """Return what is harmless in a run: its source, and the places and options that its record names."""
-    paths = [Path(start[name]) for start in starts for name in ("folder", "home") if start.get(name)]
-    paths += [*(Path(file.original) for file in code), Path(sys.executable)]
-    own = {str(folder) for path in paths for folder in (path, *path.parents)}
-    own |= {str(start.get("address") or "") for start in starts}
-    named = [
-        [spec.get(name) for name in ("system", "workload", "workload_options", "seed", "hosts")],
-        [value for name, value in (spec.get("settings") or {}).items() if name.startswith("server.")],
-        [member[:2] for member in spec.get("members", ())],
-        [start.get("port") for start in starts],
-        sorted(own),
-    ]
-    return Vocabulary([*sources, json.dumps(named, ensure_ascii=False).encode(errors="replace")], own)
+def _failed_starts_in(store: Path) -> list[Path]:
+    return sorted(folder for folder in store.glob(f"*/{FAILED_START}*/") if not (folder / RUN).is_file())
+
+
+def _given_at_failed_start(folder: Path) -> Given:
+    """Read a failed start. It has no copy of the code, so the originals count if they are unchanged."""
+    record = _document(folder / TRIED)
+    code: tuple[SourceFile, ...] = ()
+    with suppress(UsageError):
+        code = from_json(tuple[SourceFile, ...], record.get("code", ()), TRIED)
+    files = [Path(file.original) for file in code if _is_unchanged(file)]
+    private = private_files(files, files[0], named=files) if files else {}
+    public = [file.read_bytes() for file in files if file not in private]
+    starts = list(map(_document, sorted(folder.glob(f"*/{START}"))))
+    return Given(record.get("spec") or {}, starts, code, [*public, *built_in_sources(public)])
+
+
+def _is_unchanged(file: SourceFile) -> bool:
+    with suppress(OSError):
+        return _is_here(file.original) and digest(Path(file.original)) == file.sha256
+    return False
 
 
 def _public_source(run: Path) -> list[bytes]:
@@ -197,7 +201,7 @@ def _mask_files(
     before = _document(folder / RUN) if is_run else {}
     is_intact = is_run and _is_intact(folder)
     intact = set(_intact_files(folder, before)) if is_intact else set()
-    private = _private_code(folder) if is_run else {}
+    private = _private_code(folder) if is_run else _of_unrecorded_starts(folder)
     secrets.masked.clear()
     secrets.left.clear()
     if is_intact and (settings := before["spec"].get("settings")) and concealed(settings) != settings:
@@ -256,6 +260,11 @@ def _private_code(run: Path) -> dict[Path, str]:
     example = next((path for path in sources if system.endswith(path.name)), sources[0])
     reasons = private_files(asked, example, named=named_in_source(asked, example))
     return {asked[path]: why for path, why in reasons.items() if path != example}
+
+
+def _of_unrecorded_starts(store: Path) -> dict[Path, str]:
+    folders = (folder for folder in _failed_starts_in(store) if not (folder / TRIED).is_file())
+    return {file: NOT_RECORDED for folder in folders for file in regular_files(folder)}
 
 
 def _is_here(path: str) -> bool:

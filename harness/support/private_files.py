@@ -136,10 +136,10 @@ def _ask_git(question: list[str], paths: Iterable[Path]) -> set[Path]:
 
 
 def is_committed(text: str, patterns: Iterable[str]) -> bool:
-    """Return whether a line of text stands in a file of the current checkout that Git tracks."""
+    """Return whether a line of text stands in a file of the current checkout's last commit."""
     if "\n" in text or checkout_of(Path.cwd()) is None:
         return False
-    command = [*GIT, "grep", "--cached", "-qwF", "-f", "-", "--", *(f":/{pattern}" for pattern in patterns)]
+    command = [*GIT, "grep", "-qwF", "-f", "-", "HEAD", "--", *(f":/{pattern}" for pattern in patterns)]
     with suppress(FileNotFoundError):
         # Other users could read the text among the arguments.
         answer = subprocess.run(  # noqa: S603  it only asks

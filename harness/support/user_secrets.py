@@ -8,8 +8,8 @@ six characters, a path, and a password that everybody knows, such as `postgres`.
 A secret that is a plain word or a number is weak: it may also occur by chance. So it is masked only where
 it stands alone, and never in code or in the data of a history.
 
-A withheld value (`spec/withholding.py`) is masked in the same way, but never in code. One that is short, or a
-level of logging, is masked only after its name, or it would blank out a log.
+A withheld value (`spec/withholding.py`) is masked in the same way, but never in code. A short word or
+number, or a level of logging, is masked only after its name, or it would blank out a log.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ import json
 import os
 import re
 from base64 import b64encode, urlsafe_b64encode
+from collections import Counter, defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import quote, quote_plus, unquote
@@ -29,8 +30,12 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 MIN_SECRET_CHARACTERS = 6
+MIN_WITHHELD_CHARACTERS = 4
+"""A withheld value that is no plain word or number is masked from this length on, where it stands alone."""
 MIN_PART_CHARACTERS = 8
 """A shorter part of a value, or a shorter encoded form, would match by chance."""
+MANY_FORMS = 1000
+"""With more, it is quicker to look at each place of a text than to search the text for each form."""
 MAX_FILE_BYTES = 1 << 20
 """Secrets are taken from so much of a private file."""
 WELL_KNOWN = re.compile(
@@ -77,6 +82,7 @@ _ASSIGNMENT = re.compile(
 A bare value ends before the next key of a table, as in `settings = {password = "x"}`.
 """
 _QUOTED = re.compile(r""""([^"]*)"|'([^']*)'""")
+_GIVEN_WORD = re.compile(r"""\[secret [^\]]*\]|[^\s,;:="'\[\]{}()<>]+""")
 _PART_OF_A_WORD = re.compile(rb"[\w/-]")
 
 
@@ -108,8 +114,11 @@ class Secrets:
         """The name and the value of each setting or variable that is not known to be harmless."""
         self.releasable: set[str] = set()
         """The names among those that are no secret's."""
+        self.committed: set[str] = set()
+        """The names of the values that would be withheld, but stay because they are committed."""
         self._forms: dict[bytes, _Form] = {}
-        self._taken: set[str] = set()
+        self._by_beginning: dict[bytes, list[bytes]] = defaultdict(list)
+        self._placeholders_of: Counter[str] = Counter()
         self._after_name: dict[re.Pattern[bytes], str] = {}
         self._ordinary: dict[bytes, str] = {}
         """The values that are not masked everywhere, each with its name."""
@@ -122,20 +131,31 @@ class Secrets:
         self.placeholders[value] = self._forms[os.fsencode(value)].placeholder
 
     def withhold(
-        self, name: str, value: str, pieces: Iterable[str], words: Iterable[str], *, is_secret: bool
+        self,
+        name: str,
+        value: str,
+        pieces: Iterable[str],
+        words: Iterable[str],
+        *,
+        is_secret: bool,
+        after: str = "",
     ) -> None:
-        """Add a value with `pieces` that are not known to be harmless, because of some of their `words`."""
+        """Add a value with `pieces` that are not known to be harmless, because of some of their `words`.
+
+        If the value has no name of its own, the word that it comes `after` helps to find it.
+        """
         if (name, value) in self.withheld:
             return
         self.withheld.add((name, value))
         self.releasable |= set() if is_secret else {plain_name(name)}
         for piece in pieces:
-            is_ordinary = len(piece) < MIN_SECRET_CHARACTERS or _LEVEL.fullmatch(piece)
+            shortest = MIN_SECRET_CHARACTERS if is_weak(piece) else MIN_WITHHELD_CHARACTERS
+            is_ordinary = len(piece) < shortest or _LEVEL.fullmatch(piece)
             if not is_ordinary:
                 self._add_forms(name, piece, "", is_withheld=True)
             if is_ordinary or is_weak(piece):
                 self._ordinary[os.fsencode(piece)] = plain_name(name)
-                before = rf"""(?<!\w){re.escape(name)}(?:[\\"' ]|&#?\w+;)*[=:](?:[\\"' ]|&#?\w+;)*"""
+                before = rf"""(?<!\w){re.escape(after or name)}(?:[\\"' \t=:,]|&#?\w+;)+"""
                 pattern = re.compile(os.fsencode(rf"{before}({re.escape(piece)})(?!\w)"))
                 self._after_name[pattern] = f"[secret {plain_name(name)}]"
         for word in words:  # a server may print only the token of an address
@@ -146,7 +166,9 @@ class Secrets:
         for form in dict.fromkeys((value, *_escaped(value), *_encoded(value))):
             if (data := os.fsencode(form)) not in self._forms:
                 placeholder = self._new_placeholder(name, number * (form == value))
-                self._forms[data] = _Form(placeholder, form == value and is_weak(value), is_withheld)
+                may_be_chance = (form == value and is_weak(value)) or len(form) < MIN_SECRET_CHARACTERS
+                self._forms[data] = _Form(placeholder, may_be_chance, is_withheld)
+                self._by_beginning[data[:MIN_WITHHELD_CHARACTERS]].append(data)
         if is_weak(value):
             self._ordinary[os.fsencode(value)] = plain_name(name)
 
@@ -212,7 +234,7 @@ class Secrets:
         """
         found = [
             Place(start, start + len(text), form.placeholder)
-            for text, form in self._forms.items()
+            for text, form in self._candidates(data)
             if not (is_strict and form.may_be_chance) and not (is_code and form.is_withheld)
             for start in _starts(text, data, is_alone=form.may_be_chance)
         ]
@@ -232,6 +254,24 @@ class Secrets:
             elif place.end > places[-1].end:
                 places.append(place._replace(start=places[-1].end))
         return places
+
+    def _candidates(self, data: bytes | mmap) -> Iterable[tuple[bytes, _Form]]:
+        """Return the forms that may stand in some data. A store may have a generated ID for each run."""
+        if len(self._forms) < MANY_FORMS:
+            return self._forms.items()
+        beginnings = (data[start : start + MIN_WITHHELD_CHARACTERS] for start in range(len(data)))
+        present = sorted(self._by_beginning.keys() & beginnings)
+        return [(text, self._forms[text]) for beginning in present for text in self._by_beginning[beginning]]
+
+    def mask_given(self, text: str) -> str:
+        """Mask an argument or a file of a node. There even a short value is not there by chance."""
+
+        def mask_short(word: re.Match[str]) -> str:
+            name = self._ordinary.get(os.fsencode(word[0]))
+            self.masked |= {name} if name else set()
+            return f"[secret {name}]" if name else word[0]
+
+        return _GIVEN_WORD.sub(mask_short, self.mask(text))
 
     def mask(self, text: str, *, is_strict: bool = False, is_code: bool = False) -> str:
         """Return a text with a placeholder for each secret. The options are as for `find`."""
@@ -261,10 +301,9 @@ class Secrets:
         name = plain_name(name)
         if number:
             return f"[secret {name} {number}]"
-        names = (f"[secret {name}{f'.{n}' * (n > 1)}]" for n in range(1, len(self._taken) + 2))
-        placeholder = next(placeholder for placeholder in names if placeholder not in self._taken)
-        self._taken.add(placeholder)
-        return placeholder
+        self._placeholders_of[name] += 1
+        count = self._placeholders_of[name]
+        return f"[secret {name}{f'.{count}' * (count > 1)}]"
 
 
 def plain_name(name: str) -> str:

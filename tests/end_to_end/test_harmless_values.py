@@ -171,7 +171,14 @@ def test_a_night_keeps_a_setting_only_if_it_is_committed(talker):
     splitbrain("runs", "mask")
     assert leaks("store", "pages", "junit.xml") == set()
     subprocess.run("git init -q && git add night.toml", shell=True, check=True)
-    splitbrain("runs", "mask", "--store", "copy")
+    subprocess.run(["cp", "-a", "copy", "staged"], check=True)
+    splitbrain("runs", "mask", "--store", "staged", "--keep-committed")
+    subprocess.run("git -c user.name=a -c user.email=a@b commit -qm night", shell=True, check=True)
+    subprocess.run(["cp", "-a", "copy", "passed-on"], check=True)
+    splitbrain("runs", "mask", "--store", "passed-on")
+    assert leaks("staged", "passed-on") == set()
+    said = splitbrain("runs", "mask", "--store", "copy", "--keep-committed").out
+    assert "committed in this checkout: the value of account, extra, tenant." in said
     assert {secret for secret, _ in leaks("copy")} == set(SECRETS[-3:])
 
 

@@ -34,7 +34,10 @@ EXPORT = f"splitbrain serve --store {STORE} --html {PAGES}"
 IF_STORED = f"test ! -d {STORE} ||"
 """Begins a command that needs a store. The first night has none, and nor has a job whose run was refused."""
 ASIDE = "unmasked-$$"
-MASK = f"{IF_STORED} (mv {STORE} {ASIDE} && splitbrain runs mask --store {ASIDE} && mv {ASIDE} {STORE})"
+MASK = (
+    f"{IF_STORED} (mv {STORE} {ASIDE} && splitbrain runs mask --keep-committed --store {ASIDE}"
+    f" && mv {ASIDE} {STORE})"
+)
 """Runs before the store is cached or uploaded, even after a timeout. If it fails, nothing is uploaded."""
 SEED = '--seed "${SEED:-0}"'
 SEEDS_A_NIGHT = "000000"

@@ -25,11 +25,11 @@ from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
 from ...judging.signatures import read_shrunk
 from ...plugins.allowed_code import CODE
-from ...runner.saved_folders import START
 from ...search.real.results import Shrunk, TellingFolder
 from ...search.real.runs import write_plan
 from ...simulation.replay_file import pretty, read_replay
 from ...spec.find_code import with_copies
+from ...spec.given import START
 from ...spec.record import RUN, RunRecord, stored_record, system_name, write_record
 from ...spec.sharing import copy_run, mask_folder, secrets_to_withhold
 from ...spec.withholding import as_text

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Protocol
 from msgspec.structs import replace
 
 from ...errors import writing
-from ...runner.run import FAILED_START
+from ...spec.given import FAILED_START
 from ...store.directory import RunDirectory, move_run
 from ...store.run_journals import RunResult, record_runs
 from .scratch import NOT_RUNS

@@ -9,8 +9,8 @@ from time import time
 from typing import TYPE_CHECKING
 
 from ...judging.second_runs import FILE as SECOND_RUN_FILE
-from ...runner.run import FAILED_START
 from ...runner.unfinished import runs_in
+from ...spec.given import FAILED_START
 from ...store.directory import RunDirectory
 
 if TYPE_CHECKING:

@@ -31,8 +31,8 @@ from ...judging.signatures import HEADLINE, read_shrunk
 from ...plugins.allowed_code import allowing
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
-from ...runner.saved_folders import START
 from ...runner.signals import noticing_interrupts
+from ...spec.given import START
 from ...spec.record import read_record, system_name
 from ...spec.resolve import resolve
 from ...store.directory import RunDirectory
