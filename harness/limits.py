@@ -12,10 +12,9 @@ import sys
 import time
 from contextlib import suppress
 from functools import lru_cache
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from .cgroups import fields_of, memory_limits, text_of
 
 MEGABYTE = 1 << 20
 _STATM = "/proc/self/statm"
@@ -23,11 +22,6 @@ MEMORY_SHARE = 0.75
 """The share of the memory within its reach that a check takes by default. The rest is for its last step, for
 writing the verdict, and for other processes."""
 _READINGS_PER_SECOND = 10
-_CGROUP_FILES = {
-    "": ("", "memory.max", "memory.current", "inactive_file"),
-    "memory": ("/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"),
-}
-"""For cgroups of version 2 and 1: the mount, the limit, the use, and the spare cache within that use."""
 
 
 class Limit(NamedTuple):
@@ -142,36 +136,10 @@ def available_megabytes(root: str = "") -> float:
     That is the least of what the machine has available, what each cgroup above the process has left, and what
     `ulimit -v` leaves. `root` is the folder that has `proc` and `sys`.
     """
-    amounts = [math.inf, *_left_in_cgroups(root)]
+    amounts = [math.inf, *(memory.left for memory in memory_limits(root))]
     with suppress(OSError, ValueError, KeyError):
-        amounts.append(int(_fields(f"{root}/proc/meminfo")["MemAvailable:"]) * 1024)
+        amounts.append(int(fields_of(f"{root}/proc/meminfo")["MemAvailable:"]) * 1024)
     with suppress(OSError, ValueError, IndexError):  # the ValueError is that of "unlimited"
-        most = _text(f"{root}/proc/self/limits").partition("Max address space")[2].split()[0]
-        amounts.append(int(most) - int(_text(root + _STATM).split()[0]) * os.sysconf("SC_PAGE_SIZE"))
+        most = text_of(f"{root}/proc/self/limits").partition("Max address space")[2].split()[0]
+        amounts.append(int(most) - int(text_of(root + _STATM).split()[0]) * os.sysconf("SC_PAGE_SIZE"))
     return max(0, min(amounts)) / MEGABYTE
-
-
-def _left_in_cgroups(root: str) -> Iterator[int]:
-    """Yield the bytes that are left in each cgroup with a limit, from this process's own to the top."""
-    try:
-        memberships = [line.split(":", 2) for line in _text(f"{root}/proc/self/cgroup").splitlines()]
-    except OSError:
-        return
-    for _, controller, path in (each for each in memberships if each[1] in _CGROUP_FILES):
-        mount, limit, use, cache = _CGROUP_FILES[controller]
-        names = path.rstrip("/").split("/")
-        for depth in range(len(names), 0, -1):
-            folder = f"{root}/sys/fs/cgroup{mount}{'/'.join(names[:depth])}"
-            with suppress(OSError, ValueError, KeyError):  # the ValueError is that of "max"
-                left = int(_text(f"{folder}/{limit}")) - int(_text(f"{folder}/{use}"))
-                yield left + int(_fields(f"{folder}/memory.stat")[cache])
-
-
-def _text(path: str) -> str:
-    with open(path, encoding="utf-8", errors="surrogateescape") as file:  # noqa: PTH123 - slow to import
-        return file.read()
-
-
-def _fields(path: str) -> dict[str, str]:
-    """Return the second word of each line of a file, by the first."""
-    return dict(line.split()[:2] for line in _text(path).splitlines())

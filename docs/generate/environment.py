@@ -29,7 +29,7 @@ READ = {
     "SPLITBRAIN_KNOWN_HOSTS": "In such a job, the secret with the public keys of your hosts.",
     "SPLITBRAIN_GITLAB_TOKEN": "In such a job of a private GitLab project, a token to list its nights.",
     "SPLITBRAIN_FORGET": "In such a job, the number of the last night whose lost findings you give up.",
-    "SPLITBRAIN_SHARE": "The settings and variables whose values may be passed on, as with `--share`.",
+    "SPLITBRAIN_SHARE": "The names of the values that may be passed on, as `--share` takes them.",
     "XDG_CACHE_HOME": "The folder in which splitbrain keeps what it can make again. `~/.cache` by default.",
     "XDG_STATE_HOME": (
         "The folder in which it records what it has to undo on a running system. `~/.local/state` by default."
@@ -51,7 +51,7 @@ INTERNAL = tuple(
     for name in (
         *("BUILT", "BUNDLE", "CLOCK", "CLOCK_READ", "CLOCK_VDSO", "COMPOSE_PROJECTS", "HIDDEN_URLS"),
         *("IMAGE_DIGESTS", "INSTALL", "INSTALLS", "LENT", "PREPARED", "PRIVILEGED"),
-        *("PYTHON_VARIABLES", "RESTARTED", "RUN", "UPLOADED"),
+        *("PYTHON_VARIABLES", "RESTARTED", "RUN", "TURN", "UPLOADED"),
     )
 )
 

@@ -1,4 +1,4 @@
-"""Lets one run at a time have a host, or some addresses of it.
+"""Lets one run at a time have a host, or some addresses of it, and one command at a time make such runs.
 
 Nobody knows which ports a server will open, and a port is free while a fault has killed its server. So a look
 at the ports can't keep two runs apart. A claim is an abstract Unix socket: like the ports, its name belongs
@@ -13,12 +13,14 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 HOST = "host"
+TURN = "turn"
+"""The claim of a command on a host, which lasts between its runs too (`turn.py`)."""
 NAME_BYTES = 107
 """The longest name of an abstract socket."""
 
 
 class Claim:
-    """A claim on `what`, which is `HOST` or names some addresses."""
+    """A claim on `what`, which is `HOST`, `TURN`, or names some addresses."""
 
     def __init__(self, what: str) -> None:
         self._name = f"splitbrain/{what}"
@@ -30,7 +32,7 @@ class Claim:
             self._bind(self._name)
         except OSError:
             self.release()
-            return self._holder()
+            return self.holder() or "of another command"
         self._bind(f"{self._name}/{run}")
         return ""
 
@@ -41,9 +43,10 @@ class Claim:
         holder = self._sockets.enter_context(socket.socket(socket.AF_UNIX))
         holder.bind(b"\0" + os.fsencode(name)[:NAME_BYTES])
 
-    def _holder(self) -> str:
+    def holder(self) -> str:
+        """Return the name of whoever has it now, or ""."""
         sockets = os.fsdecode(Path("/proc/thread-self/net/unix").read_bytes())
-        return sockets.partition(f" @{self._name}/")[2].partition("\n")[0] or "of another command"
+        return sockets.partition(f" @{self._name}/")[2].partition("\n")[0]
 
 
 def identity(folder: Path) -> tuple[str, str]:

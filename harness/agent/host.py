@@ -3,7 +3,8 @@
     {"reserve": {nodes, ports: [first, last]}} -> {"network": {addresses, services}} of this host, and
                                                   {"reserved": {node: [client port, peer port]}}
                                                   or {"unfit": {"step": "ports", "why": text}}
-    {"claim": run}                             -> {"claimed": the run that has this host, or ""} (`claims.py`)
+    {"claim": {run, command}}                  -> {"claimed": who else has this host, or ""} (`claims.py`)
+    {"release": {}}                            gives a claim back
     {"lease": {sent}}                          -> {"alive": {sent, steady, wall}}
     {"measure": {sent}}                        -> {"measured": {sent, load}}
     {"services": {address: ports}}             follows any host's "network", which it repeats when they change
@@ -35,7 +36,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import privileges, user_code
-from .claims import HOST, Claim, identity
+from .claims import HOST, TURN, Claim, identity
 from .guard import Guard
 from .leftovers import CLOSED, clean, end
 from .load import measure_load
@@ -83,10 +84,9 @@ class HostAgent(Supervisor):
         elif "reserve" in message:
             self._reserve(**message["reserve"])
         elif "claim" in message:
-            holder = self._claim.take(message["claim"])
-            if not holder:  # the ports of a run that has just left are nobody's services
-                self.pipe.write({"network": {"addresses": own_addresses(), "services": open_ports()}})
-            self.pipe.write({"claimed": holder})
+            self.pipe.write({"claimed": self._take_host(**message["claim"])})
+        elif "release" in message:
+            self.release()
         elif "services" in message:
             if self._site is not None:
                 self._site.bystanders.update(message["services"])
@@ -102,6 +102,15 @@ class HostAgent(Supervisor):
         else:
             self._in_order = self._in_order or "close" in message
             super()._handle_command(message)
+
+    def _take_host(self, run: str, command: str) -> str:
+        if (other := Claim(TURN).holder()) not in ("", command):
+            return f"the command {other}"
+        if other := self._claim.take(f"{run} of {command}" if command else run):
+            return f"the run {other.partition(' of ')[0]}"
+        # The ports of a run that has just left are nobody's services.
+        self.pipe.write({"network": {"addresses": own_addresses(), "services": open_ports()}})
+        return ""
 
     @cached_property
     def _depot(self) -> Depot:

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 SERVE = ("serve", "servers")
-"""The modes of an agent that serves a run, the second in earlier releases. All others end at once."""
+"""The modes of an agent that serves a run, the second in earlier releases. The others start no node."""
 
 CLOSED = "closed"
 """A file in the folder of a run that its controller has ended."""

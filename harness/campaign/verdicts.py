@@ -99,8 +99,13 @@ def _is_replayed_for(shown: CampaignFinding, counts: TestCounts, tests: Sequence
 
 def _doubts_about_finding(shown: CampaignFinding, tests: Sequence[TestCounts]) -> Iterator[str]:
     finding = shown.finding
-    if shown.night.is_postponed and not shown.night.is_failing and finding.state in OPEN_STATES:
-        yield f"The open finding {finding.id} may still be there. {shown.night.reason}"
+    # Only a replay that was due has a reason. Whether it was postponed or refused, it has shown nothing.
+    if shown.night.change == "not replayed" and shown.night.reason and finding.state in OPEN_STATES:
+        advice = f" If you have fixed it, say so with `splitbrain findings fixed {finding.id}`."
+        yield (
+            f"The open finding {finding.id} may still be there. {shown.night.reason}"
+            f"{'' if shown.night.is_postponed else advice}"
+        )
     # A mark that was made without the finding's runs doesn't say for which settings the user meant it.
     seen = {test.settings or () for place, test in enumerate(tests) if shown.runs_in(place, len(tests))}
     if finding.state == "known" and shown.is_first and finding.scope is None and len(seen) > 1:

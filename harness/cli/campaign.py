@@ -20,6 +20,7 @@ from ..commands.which_code import say_if_no_revision
 from ..errors import VALID, UndecidedError, UsageError, is_disk_refusal
 from ..plugins import registry
 from ..report.campaign import CampaignLine, render_campaign, render_dry_run
+from ..runner.deployment import take_turn
 from ..support.resources import workers
 from .options import (
     BUDGET,
@@ -124,6 +125,8 @@ def campaign(
     if opened.remark:
         click.echo(opened.remark, err=True)
     click.echo(f"{'Resuming' if opened.goes_on else 'Starting'} {opened.folder}", err=True)
+    for test in opened.tests if cluster is None else ():  # workers on other machines claim run by run
+        take_turn(registry.find("systems", test.system).value, test.hosts)
     totals = Totals(opened)
     with CampaignLine() as line, _full_disk_is_undecided():
         runs_began = monotonic()

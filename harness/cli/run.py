@@ -88,11 +88,13 @@ def run(
     With --bug, the faults are those that expose the bug, unless --plan or --faults says otherwise.
     """  # noqa: D301  click takes \b for "keep these lines"
     from ..commands.run_series import conclude_run_series, run_series
+    from ..errors import UNKNOWN
     from ..judging.conclusion.summary import ManyRuns
     from ..report.text import terminal_width
     from ..report.verdict import headline
     from ..spec.members import arguments_as_settings
     from ..spec.options import RunOptions
+    from ..verdict import failed
 
     refuse_extra_arguments(options["system"], arguments)
     options["settings"] += arguments_as_settings(arguments)
@@ -102,9 +104,12 @@ def run(
     for verdict in run_series(asked, runs, store, console(), fail_fast=fail_fast, leave_running=say):
         show_verdict(verdict, json_output=json_output)
         verdicts.append(verdict)
-        write_junit_if_asked([each.to_json() for each in verdicts])
+        # If the job is killed during the next run, this report is all that it leaves.
+        unfinished = failed(f"It ended after {len(verdicts)} of {runs} runs.", UNKNOWN, "further runs")
+        write_junit_if_asked([each.to_json() for each in (*verdicts, *[unfinished] * (len(verdicts) < runs))])
     if runs == 1:
         return verdicts[0].exit_code
+    write_junit_if_asked([each.to_json() for each in verdicts])
     summary = conclude_run_series(verdicts, store)
     if len(verdicts) > 1 and not json_output:  # with --json, each line of the output is one run
         emit("\n".join(["", *headline(summary.stated(ManyRuns), terminal_width())]))

@@ -122,7 +122,14 @@ def open_index(store: Path, *, rebuild: bool = False) -> Iterator[Index]:
     help="A table, JSON lines, JUnit XML, or GitHub annotations for the runs that did not pass.",
 )
 @click.option("--rebuild", is_flag=True, help="Read every run again instead of trusting the index.")
-def runs(store: Path, *, limit: int, form: str, rebuild: bool, **wanted: str | None) -> None:
+@click.option(
+    "--exit-code",
+    type=int,
+    default=0,
+    metavar="N",
+    help="That of a job's tests. Unless it is 0, the JUnit XML has an error even if all runs passed.",
+)
+def runs(store: Path, *, limit: int, form: str, rebuild: bool, exit_code: int, **wanted: str | None) -> None:
     """List the runs of a store, the newest first.
 
     The exit code is 0, whatever the verdicts.
@@ -144,9 +151,13 @@ def runs(store: Path, *, limit: int, form: str, rebuild: bool, **wanted: str | N
     elif form == "github":
         emit(report.render_annotations(found), commands=True)
     elif form == "junit":  # it says that it is UTF-8, which standard output may not be
+        from ..report.junit_file import with_an_error
         from ..spec.sharing import secrets_to_withhold
 
         text = secrets_to_withhold(store).mask(report.render_junit(found))
+        text = (
+            with_an_error(text, "A step of the job failed. Its log says why.").rstrip() if exit_code else text
+        )
         emit(text.encode("ascii", "xmlcharrefreplace").decode())
     else:
         emit(report.render_runs(found, counts, str(store)))

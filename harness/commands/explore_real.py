@@ -19,6 +19,7 @@ from ..plugins import registry
 from ..plugins.allowed_code import allow
 from ..report.progress import LiveLine
 from ..report.real_search import progress_line
+from ..runner.deployment import take_turn
 from ..runner.prepare import RunOptions
 from ..search.known_bugs import marks_for_search
 from ..search.real.budget import DEFAULT_OVERTIME, Budget
@@ -98,6 +99,7 @@ def explore_real(options: ExploreOptions, store: Path, console: Console) -> Real
     """Search, shrink what was found, and return the verdict."""
     space = open_space(run_options(options))
     become_root(space.fixed.on or "", all_users=space.usual[space.workloads[0]].spec.is_of_compose_project)
+    take_turn(space.system, options.hosts)
     if options.faults is None and (left_out := strikes_left_out(space.system, space.fixed.on or "")):
         console.say(left_out)
     search = RealSearch(

@@ -29,13 +29,37 @@ _RECORDED_SOURCE = re.compile(r"^[^.].*\.py,\w+=[\w-]+", re.MULTILINE)
 """A Python file and its digest, in the list of a distribution's files. Scripts begin with `../`."""
 
 
-def imported_distributions(files: Collection[Path]) -> list[metadata.Distribution]:
-    """Return the installed Python packages that `files` import, sorted by name."""
+class ImportedModule(NamedTuple):
+    """A top-level module of a library: one of its files, and the installed packages that provide it."""
+
+    file: Path | None
+    distributions: list[metadata.Distribution]
+
+
+def imported_modules(files: Collection[Path]) -> dict[str, ImportedModule]:
+    """Return the modules that `files` import from outside of their project, as far as they are found."""
     providers = cache(metadata.packages_distributions)  # it looks at every installed file
     # An installed module comes before a file with its name, so an adapter `consul.py` can import `consul`.
     own = {file.stem for file in files}
-    modules = {name for name in _imported_names(files) if name not in own or is_installed(name)}
-    found = {each.name: each for module in modules for each in _distributions_of(module, providers)}
+    found = {}
+    for name in sorted(name for name in _imported_names(files) if name not in own or is_installed(name)):
+        file = _file_of(name)
+        distributions = _distributions_of(name, providers)
+        if distributions or (file is not None and file.resolve() not in files):
+            found[name] = ImportedModule(file, distributions)
+    return found
+
+
+def _file_of(module: str) -> Path | None:
+    with suppress(ImportError, ValueError):
+        if (spec := find_spec(module)) and spec.has_location and spec.origin:
+            return Path(spec.origin)
+    return None
+
+
+def imported_distributions(files: Collection[Path]) -> list[metadata.Distribution]:
+    """Return the installed Python packages that `files` import, sorted by name."""
+    found = {each.name: each for module in imported_modules(files).values() for each in module.distributions}
     return [found[name] for name in sorted(found)]
 
 

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ..backends.capabilities import is_simulated
+from ..cgroups import memory_limits
 from ..errors import UsageError
 
 if TYPE_CHECKING:
@@ -25,8 +24,6 @@ SURELY_REACHED_RATE = 1_000
 
 A higher `--rate` often only means "as fast as possible".
 """
-CGROUP_LIMITS = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"))
-"""Where a container has its limit, in versions 2 and 1 of control groups."""
 GIGABYTE = 1 << 30
 
 
@@ -45,9 +42,6 @@ def check_memory(spec: RunSpec) -> None:
 
 
 def machine_memory() -> int:
-    """Return the bytes of physical memory, or the container's limit if that is lower."""
-    limits = [os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")]
-    for file in CGROUP_LIMITS:
-        with contextlib.suppress(OSError, ValueError):  # no such file, or "max"
-            limits.append(int(file.read_text()))
-    return min(limits)
+    """Return the bytes of physical memory, or the limit of a container or a slice if that is lower."""
+    physical = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    return min([physical, *(memory.limit for memory in memory_limits())])

@@ -11,10 +11,10 @@ import math
 import os
 from contextlib import suppress
 from functools import cache
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from time import monotonic
-from typing import NamedTuple
 
+from ..cgroups import Quota, lowest_quota
 from ..limits import available_megabytes
 
 ROOT = Path("/")
@@ -75,41 +75,6 @@ def _visible_cores() -> set[int]:
     return os.sched_getaffinity(0) if hasattr(os, "sched_getaffinity") else set(range(os.cpu_count() or 1))
 
 
-class _Quota(NamedTuple):
-    """A limit of so many `cores`, which is set in the cgroup at `folder`."""
-
-    cores: float
-    folder: Path
-
-    def used_seconds(self) -> float | None:
-        """Return the processor time that the cgroup has used, or None if Linux doesn't tell."""
-        with suppress(OSError, ValueError):  # version 1
-            return int((self.folder / "cpuacct.usage").read_bytes()) / 1e9
-        with suppress(OSError, ValueError):
-            words = (self.folder / "cpu.stat").read_bytes().split()
-            return int(words[words.index(b"usage_usec") + 1]) / 1e6
-        return None
-
-
 @cache
-def _lowest_quota(root: Path) -> _Quota | None:
-    """Return the lowest quota of this process's cgroup and of those above it, if there is one."""
-    try:
-        memberships = os.fsdecode((root / "proc/self/cgroup").read_bytes()).splitlines()
-    except OSError:
-        return None
-    folders = (
-        root / "sys/fs/cgroup" / ("cpu" if controllers else "") / group.relative_to("/")
-        for _, controllers, path in (line.split(":", 2) for line in memberships)
-        if not controllers or "cpu" in controllers.split(",")
-        for group in (PurePosixPath(path), *PurePosixPath(path).parents)
-    )
-    return min(filter(None, map(_quota_of, folders)), default=None)
-
-
-def _quota_of(folder: Path) -> _Quota | None:
-    for files in (["cpu.max"], ["cpu.cfs_quota_us", "cpu.cfs_period_us"]):
-        with suppress(OSError, ValueError):  # no such file, or "max"
-            allowed, period = (int(word) for file in files for word in (folder / file).read_bytes().split())
-            return _Quota(allowed / period, folder) if allowed > 0 else None
-    return None
+def _lowest_quota(root: Path) -> Quota | None:
+    return lowest_quota(str(root).rstrip("/"))

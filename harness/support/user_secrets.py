@@ -318,6 +318,7 @@ def _escaped(value: str) -> Iterator[str]:
         yield from (in_url, re.sub(r"%[0-9A-F]{2}", lambda code: code[0].lower(), in_url))
     yield from (json.dumps(value)[1:-1], json.dumps(value)[1:-1].replace("/", "\\/"), repr(value)[1:-1])
     yield (in_html := html.escape(value))
+    yield html.escape(in_html)  # a page may quote a file in XML
     yield in_html.replace("&quot;", "&#34;").replace("&#x27;", "&#39;")
     yield re.sub(r"([\\`*_\[\]<>|~&#!])", r"\\\1", value)
 

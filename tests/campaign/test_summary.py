@@ -418,7 +418,7 @@ def earlier(*changes, tonight=None):
         (["new"], "gone", VALID, 0, "gone since 2026-11-21"),
         (["new"], "gone", LOST, 1, "still failing"),
         (["new"], "not seen", VALID, 0, "not seen in 3 tries"),
-        (["new"], "not replayed", VALID, 0, "not replayed"),
+        (["new"], "not replayed", VALID, 2, "not replayed"),
         (["new", "not seen"], "not seen", LOST, 1, "still failing"),
         (["new", "gone"], None, LOST, 1, "returned after it was gone on 2026-11-16"),
         (["new", "gone"], "returned", VALID, 1, "returned after it was gone on 2026-11-16"),

@@ -30,6 +30,8 @@ class Night:
     """The zip file of each by its name, or None if that has expired."""
     other_jobs: int = 1
     has_manual_job: bool = False
+    got_to: str | None = "step_script"
+    """The last section of its log on GitLab, or None if no runner took it."""
 
     @property
     def job(self):
@@ -54,6 +56,9 @@ def of_github(path, query, nights):
             return runs[int(run)], ""
         case ["runs", run, "attempts", number]:
             return [each for each in attempts if each["id"] == int(run)][int(number) - 1], ""
+        case ["runs", run, "attempts", number, "jobs"]:
+            night = [night for night in nights if night.run == int(run)][int(number) - 1]
+            return [{"steps": [{"name": "Set up job"}] * bool(night.got_to), "runner_name": ""}], "jobs"
         case ["workflows", "7", "runs"]:
             asked = {name: query[name] for name in ("event", "status") if name in query}
             return [
@@ -88,6 +93,8 @@ def of_gitlab(path, query, nights):
                 {
                     "id": night.job,
                     "name": "night",
+                    "started_at": night.got_to and night.time,
+                    "failure_reason": "ci_quota_exceeded",
                     "status": ON_GITLAB.get(night.conclusion, night.conclusion),
                 }
                 | ({"artifacts_file": {"size": 1}} if any(night.artifacts.values()) else {})
@@ -107,6 +114,9 @@ def reply(provider, address, nights):
         number = int(download[1] or f"{download[2]}0")
         gone = 410 if provider == "github" else 404
         return (302, {"Location": f"/storage/{number}"}, b"") if files[number] else (gone, {}, b"{}")
+    if trace := re.search(r"/jobs/(\d+)/trace$", parts.path):
+        last = next(night.got_to for night in nights if night.job == int(trace[1]))
+        return 200, {}, f"section_start:1:prepare_executor\r\nsection_start:2:{last}\r\n".encode()
     document, key = (of_github if provider == "github" else of_gitlab)(parts.path, query, nights)
     headers = {}
     if isinstance(document, list):

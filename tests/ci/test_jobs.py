@@ -157,6 +157,62 @@ def test_a_server_gets_its_packages_its_libraries_and_privileges(written, servic
     assert "The job needs other from conda-forge. If the CI machine lacks that, repeat this" in warnings
 
 
+@pytest.mark.parametrize(
+    ("name", "files", "installed"),
+    [
+        ("of_pip", {"INSTALLER": "pip"}, "of_pip==1.0"),
+        (
+            "of_a_url",
+            {"INSTALLER": "uv", "direct_url.json": '{"url": "https://a.test/b"}'},
+            "@ https://a.test/b'",
+        ),
+        ("of_a_folder", {"INSTALLER": "pip", "direct_url.json": '{"url": "file:///b"}'}, None),
+        ("of_conda", {"INSTALLER": "conda"}, None),
+        ("of_nobody", {}, None),
+        ("on_the_path", None, None),
+    ],
+)
+def test_a_library_is_installed_only_from_where_it_came(
+    written, tmp_path_factory, monkeypatch, name, files, installed
+):
+    site = tmp_path_factory.mktemp("site-packages")
+    (site / f"{name}.py").touch()
+    if files is not None:
+        (site / f"{name}-1.0.dist-info").mkdir()
+        for file, content in {**files, "METADATA": f"Name: {name}\nVersion: 1.0\n"}.items():
+            (site / f"{name}-1.0.dist-info" / file).write_text(content)
+    monkeypatch.syspath_prepend(site)
+    Path("db.py").write_text(SERVER.replace("click", name))
+    text, warnings = written("gitlab", "./db.py:Db")
+    assert commands_of("gitlab", text)[1].endswith(installed or URL)
+    assert (f"doesn't install the Python library {name}" in warnings) == (installed is None)
+
+
+@pytest.mark.needs("patroni")  # which has Debian's library for etcd
+@pytest.mark.nightly
+def test_a_library_that_is_linked_from_debian_is_installed_from_there(written, tmp_path_factory, monkeypatch):
+    site = tmp_path_factory.mktemp("site-packages")
+    (site / "etcd").symlink_to("/usr/lib/python3/dist-packages/etcd")
+    monkeypatch.syspath_prepend(site)
+    Path("db.py").write_text(SERVER.replace("import click", "def later(): import etcd"))
+    monkeypatch.setattr("splitbrain.campaign.ci.jobs.PYTHON", "3.11")
+    apt, pip, path, *_ = commands_of("gitlab", written("gitlab", "./db.py:Db").out)
+    assert (apt.endswith(" python3-etcd"), pip.endswith(URL), path.endswith(".pth")) == (True, True, True)
+    monkeypatch.setattr("splitbrain.campaign.ci.jobs.PYTHON", "3.13")
+    text, warnings = written("gitlab", "./db.py:Db")
+    assert ("python3-etcd" in text, "doesn't install python3-etcd" in warnings) == (False, True)
+
+
+def test_only_jobs_on_the_users_hosts_take_turns(written):
+    on_hosts = ("./db.py:Db", "--", "--host", "db1")
+    job = yaml.safe_load(written("github", *on_hosts).out)["jobs"]["splitbrain"]
+    assert job["concurrency"] == {"group": "splitbrain-hosts", "queue": "max"}
+    assert (
+        yaml.safe_load(written("gitlab", *on_hosts).out)["splitbrain"]["resource_group"] == "splitbrain-hosts"
+    )
+    assert "concurrency" not in written("github", "./db.py:Db").out
+
+
 def test_a_job_for_an_image_gets_the_tools_and_nothing_is_fetched_to_write_it(written):
     text, warnings = written("gitlab", "./db.py:Db", "--", "--image", "oci:no-such-folder:1")
     assert commands_of("gitlab", text)[0].endswith(" bubblewrap iproute2 iptables nftables skopeo umoci")

@@ -171,6 +171,26 @@ def test_a_lost_night_that_failed_keeps_all_later_ones_unknown_until_it_is_given
     assert [project.night("--forget", "1"), project.night()] == [0, 0]
 
 
+def test_nights_that_never_began_lose_no_finding_and_cost_no_verdict(project, capsys):
+    project.night()
+    project.nights.append(Night(2, conclusion="failure", got_to=None))
+    assert project.night() == 0
+    assert "is lost" not in capsys.readouterr().out
+    project.night(finds=True)
+    project.nights += [Night(run, conclusion="failure", got_to=None) for run in range(5, 25)]
+    assert project.night(fails=["download"]) == 1
+
+
+@pytest.mark.parametrize(("section", "code"), [("prepare_script", 0), ("step_script", 2), ("renamed", 2)])
+def test_gitlabs_log_tells_whether_a_job_began_whatever_its_reason_for_failing(
+    tmp_path, monkeypatch, section, code
+):
+    project = Project(tmp_path, "gitlab", monkeypatch)
+    project.night()
+    project.nights.append(Night(2, conclusion="failure", got_to=section))
+    assert project.night() == code
+
+
 def test_a_night_that_could_not_be_installed_is_not_missed(project):
     project.night()
     (marker := project.folder / UNTESTED).touch()

@@ -154,8 +154,8 @@ def test_a_failed_start_is_masked_like_a_run(run):
 
 
 def test_a_failed_start_of_an_earlier_release_is_left_out(tmp_path):
-    (log := tmp_path / "store/given/failed-start/n1/node.log").parent.mkdir(parents=True)
     ignore_in_git(tmp_path / "store")
+    (log := tmp_path / "store/given/failed-start/n1/node.log").parent.mkdir(parents=True)
     log.write_text(f"using {IGNORED}\n")
     assert "an earlier release" in splitbrain("runs", "mask", "--store", str(tmp_path / "store")).out
     assert not log.exists()

@@ -1,5 +1,7 @@
 """A run that won't fit in memory is refused before it begins."""
 
+from functools import partial
+
 import pytest
 
 from splitbrain.errors import UsageError
@@ -9,9 +11,15 @@ from splitbrain.runner.prepare import RunOptions, prepare
 
 @pytest.fixture
 def small_container(tmp_path, monkeypatch):
-    (tmp_path / "memory.max").write_text(f"{1 << 30}\n")
-    (tmp_path / "unlimited").write_text("max\n")
-    monkeypatch.setattr(memory, "CGROUP_LIMITS", (tmp_path / "unlimited", tmp_path / "memory.max"))
+    """The limit is that of a slice, which is neither the process's own group nor the top."""
+    files = {"proc/self/cgroup": "0::/slice/job", "sys/fs/cgroup/slice/job/memory.max": "max"}
+    of_slice = {"memory.max": str(1 << 30), "memory.current": "0", "memory.stat": "anon 0"}
+    for name, text in (
+        files | {f"sys/fs/cgroup/slice/{name}": text for name, text in of_slice.items()}
+    ).items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    monkeypatch.setattr(memory, "memory_limits", partial(memory.memory_limits, str(tmp_path)))
 
 
 def test_a_night_is_refused_with_a_time_that_would_fit(small_container):

@@ -24,6 +24,12 @@ QUOTAS = {
         "sys/fs/cgroup/cpu/pod/job/cpu.cfs_quota_us": "-1",
         "sys/fs/cgroup/cpu/pod/job/cpu.cfs_period_us": "100000",
     },
+    "version 1, with its accounting apart": {
+        "proc/self/cgroup": "3:cpuacct:/pod\n2:cpu:/pod",
+        "sys/fs/cgroup/cpu/pod/cpu.cfs_quota_us": "150000",
+        "sys/fs/cgroup/cpu/pod/cpu.cfs_period_us": "100000",
+        "sys/fs/cgroup/cpuacct/pod/cpuacct.usage": "7000000000",
+    },
     "version 2": {
         "proc/self/cgroup": "0::/pod/job",
         "sys/fs/cgroup/pod/cpu.max": "150000 100000",

@@ -61,7 +61,7 @@ def visit(
     return {each.name: reports[each.name] for each in wanted}
 
 
-class _AdminTask:
+class AdminTask:
     """Runs agents in a mode other than `serve` on several hosts until it is closed."""
 
     def __init__(self, hosts: Sequence[Host], mode: str, patience: float) -> None:
@@ -132,7 +132,7 @@ class _AdminTask:
 
 def clean(hosts: Sequence[Host], patience: float) -> Mapping[str, Report]:
     """Remove the leftovers of earlier runs from all hosts. Each step may take `patience` seconds."""
-    with closing(_AdminTask(hosts, "clean", patience)) as task:
+    with closing(AdminTask(hosts, "clean", patience)) as task:
         failures = task.log_in()
         return {
             name: Report(answers.get("cleaned", {}), failure=failures.get(name))
@@ -147,7 +147,7 @@ def check(hosts: Sequence[Host], patience: float, test: PlannedTest | None = Non
     """
     supplies, homes, needs = test or PlannedTest(Supplies(), {}, ())
     supplier = Supplier(supplies, homes, needs, tries_clocks=True)
-    with closing(_AdminTask(hosts, "examine", patience)) as task:
+    with closing(AdminTask(hosts, "examine", patience)) as task:
         failures = task.log_in()
         usable = [name for name in task.hosts if name not in failures]
         for count in range(1, CLOCK_READINGS + 1):
@@ -171,7 +171,7 @@ def check(hosts: Sequence[Host], patience: float, test: PlannedTest | None = Non
         return {name: reports[name] for name in task.hosts}
 
 
-def _connect(task: _AdminTask, usable: Sequence[str], supplier: Supplier) -> Mapping[str, Mapping[str, str]]:
+def _connect(task: AdminTask, usable: Sequence[str], supplier: Supplier) -> Mapping[str, Mapping[str, str]]:
     """Have the hosts test their connections to each other, and which faults they can inject.
 
     Return, for each host, the machines that can't connect to it, each with the reason.

@@ -56,10 +56,10 @@ def no_response(step: str, seconds: float) -> HostFailure:
     return HostFailure(step, f"no response for {seconds:.0f} s", advice, passing=True)
 
 
-def in_use(run: str) -> HostFailure:
-    """Return the failure for a host that another run has claimed."""
+def in_use(holder: str) -> HostFailure:
+    """Return the failure for a host that another run or command has claimed."""
     advice = "Try again when it has ended, or use other hosts."
-    return HostFailure("claim", f"the run {run} has its servers there", advice, passing=True)
+    return HostFailure("claim", f"{holder} has its servers there", advice, passing=True)
 
 
 def unknown_key(name: str, fingerprint: str, command: str) -> HostFailure:

@@ -29,6 +29,8 @@ if TYPE_CHECKING:
     from .transport import CommandTransport
 
 CHUNK_BYTES = 1 << 16
+FAMILIES = {"inet": socket.AF_INET, "inet6": socket.AF_INET6}
+"""By the values of `AddressFamily`."""
 CALL_TIMEOUT_SECONDS = 60.0
 """The timeout of a single paramiko call, in seconds. The caller's overall timeout is shorter."""
 
@@ -103,7 +105,8 @@ class ParamikoTransport:
         config = self._config
         host = config.one("hostname")
         port = int(config.one("port", "22"))
-        self._socket = socket.create_connection((host, port), stretched(CALL_TIMEOUT_SECONDS))
+        family = FAMILIES.get(config.one("addressfamily"), socket.AF_UNSPEC)
+        self._socket = _connect(host, port, family)
         if self._closed:
             raise ConnectionAbortedError("it was closed")
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -209,3 +212,12 @@ def _copy_to_channel(channel: paramiko.Channel, source: int) -> None:
         while data := os.read(source, CHUNK_BYTES):
             channel.sendall(data)
         channel.shutdown_write()
+
+
+def _connect(host: str, port: int, family: int) -> socket.socket:
+    """Connect to the first of a host's addresses in a family that answers."""
+    *others, last = (str(found[4][0]) for found in socket.getaddrinfo(host, port, family, socket.SOCK_STREAM))
+    for address in others:
+        with suppress(OSError):
+            return socket.create_connection((address, port), stretched(CALL_TIMEOUT_SECONDS))
+    return socket.create_connection((last, port), stretched(CALL_TIMEOUT_SECONDS))

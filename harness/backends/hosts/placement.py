@@ -5,7 +5,7 @@
 addresses of all. Nodes and clients then communicate over the hosts' own network.
 
 A program that chooses its own ports needs its hosts for itself, so such a run first claims them
-(`agent/claims.py`). It waits a while for one that another run has, and is then refused.
+(`agent/claims.py`). It waits for those that another command has, and then keeps them (`turns.py`).
 
 Each second the controller renews a lease with every agent. The answer shows that the host is alive, and has
 a reading of its clock, by which the times of its notes are converted. A host that stays silent is lost.
@@ -44,6 +44,7 @@ from ...agent.time_limits import LEASES_TO_DEPLOY, stretched
 from ...support.slow_steps import slow_step
 from ..events import Aborted, HostClock, HostLost
 from ..parts import Placement
+from . import turns
 from .clocks import Answer, read_answer, whole_run
 from .failures import in_use, no_response, refuse
 from .logins import Logins
@@ -55,6 +56,7 @@ if TYPE_CHECKING:
 
     from ...agent.network.ports import Service
     from ...plugins.registry import Shipment
+    from .inventory import NamedHost
     from .supplier import Supplier
 
 STEP_SECONDS = 30.0
@@ -94,11 +96,19 @@ class Hosts(Placement):
     """
 
     def __init__(
-        self, nodes: Sequence[str], hosts: Sequence[Host], run: str, patience: float = STEP_SECONDS
+        self,
+        nodes: Sequence[str],
+        hosts: Sequence[Host],
+        run: str,
+        patience: float = STEP_SECONDS,
+        *,
+        named: Sequence[NamedHost] = (),
     ) -> None:
         super().__init__({node: hosts[number % len(hosts)].name for number, node in enumerate(nodes)})
         self._hosts = {host.name: host for host in hosts if host.name in self.homes.values()}
         self._run = run
+        self._named = named
+        """The hosts as the user has named them, so that another process can log in to them too."""
         self._patience = patience
         self._logins: Logins | None = None
         self._supplier: Supplier | None = None
@@ -121,7 +131,7 @@ class Hosts(Placement):
         """By host, when its agent last said that it had renewed its lease."""
         self._renewed_at = 0
         self._holders: dict[str, str] = {}
-        """By host, the answer to our latest claim: the other run that has the host, or ""."""
+        """By host, the answer to our latest claim: who else has the host, or ""."""
         self._unguarded: dict[str, list[tuple[float, float]]] = defaultdict(list)
         """By host, from when to when some rules that keep strangers out were missing, in seconds."""
         self._last_chunk_at = 0
@@ -194,18 +204,29 @@ class Hosts(Placement):
             for name, (machine, _) in self._agent_processes.items()
             if self._hosts[name].is_remote
         }
-        deadline = self.cluster.clock() + stretched(self._patience) * SECOND
-        for _, host in sorted(machines.items()):
+        hosts = [host for _, host in sorted(machines.items())]
+        seconds = stretched(self._patience) if turns.has_waited_already() else turns.WAIT_SECONDS
+        deadline = self.cluster.clock() + seconds * SECOND
+        if refused := self._claim_all(hosts):
+            with slow_step(f"waiting for {refused[1]}, which uses {refused[0]}"):
+                while refused := self._claim_all(hosts):
+                    if self.cluster.clock() > deadline:
+                        raise refuse({refused[0]: in_use(refused[1])})
+                    self.cluster.turn(CLAIM_SECONDS)
+        turns.keep_turn(self._named)
+
+    def _claim_all(self, hosts: Sequence[str]) -> tuple[str, str] | None:
+        """Claim all hosts, or else none, and return the first that is in use, with its holder."""
+        for number, host in enumerate(hosts):
             if holder := self._claim(host):
-                with slow_step(f"waiting for the run {holder}, which uses {host}"):
-                    while holder := self._claim(host):
-                        if self.cluster.clock() > deadline:
-                            raise refuse({host: in_use(holder)})
-                        self.cluster.turn(CLAIM_SECONDS)
+                for claimed in filter(self.agents.__contains__, hosts[:number]):
+                    self.agents[claimed].write({"release": {}})  # the holder may need it for its next run
+                return host, holder
+        return None
 
     def _claim(self, host: str) -> str:
         self.check(is_starting=True)
-        self.agents[host].write({"claim": self._run})
+        self.agents[host].write({"claim": {"run": self._run, "command": turns.command_name()}})
         while host not in self._holders:
             self.cluster.turn(0.1)
             self.check(is_starting=True)

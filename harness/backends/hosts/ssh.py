@@ -5,8 +5,8 @@ is the system's `ssh`, used wherever paramiko can't honour the configuration.
 
 Which client is used, by what the configuration has:
 
-    IdentityFile with tokens, IdentitiesOnly, IdentityAgent, HostKeyAlias, RequiredRSASize, lists of
-    algorithms; known hosts that are hashed, have several keys or lack the port
+    IdentityFile with tokens, IdentitiesOnly, IdentityAgent, HostKeyAlias, RequiredRSASize, AddressFamily,
+    lists of algorithms; known hosts that are hashed, have several keys or lack the port
         By default: paramiko. With `via=paramiko`: works.
     @revoked or @cert-authority lines for the host, RevokedHostKeys, KnownHostsCommand, CheckHostIP,
     VerifyHostKeyDNS, NoHostAuthenticationForLocalhost, GSSAPIKeyExchange

@@ -92,6 +92,11 @@ NOTE_UNTESTED = f"(test -d {STORE} && command -v splitbrain > /dev/null) || touc
 RESTORE = f"splitbrain runs restore --store {STORE}"
 FORGET = "SPLITBRAIN_FORGET"
 """The variable with the number of the last night whose lost findings the user has given up."""
+USE_SETUP = "Give the command that installs it with --setup 'COMMAND'."
+TURNS = "splitbrain-hosts"
+"""The group of the jobs that use the user's own machines. The service runs one of them at a time."""
+DEBIANS_PYTHON, DEBIANS_LIBRARIES = "3.11", "/usr/lib/python3/dist-packages"
+"""The version for which Debian 12 builds its libraries, and where it puts them."""
 GITLAB_TOKEN = "SPLITBRAIN_GITLAB_TOKEN"  # noqa: S105  the name of a variable
 
 
@@ -132,6 +137,21 @@ class Job:
     def secrets(self) -> tuple[str, ...]:
         """The secrets of the service that all steps need as variables."""
         return (*[PASSWORD] * bool(self.needs.endpoints), *self.secret_settings)
+
+    @property
+    def takes_turns(self) -> bool:
+        """Whether another such job would disturb this one."""
+        return self.needs.has_hosts or bool(self.needs.endpoints)
+
+    @property
+    def debians_libraries(self) -> tuple[str, ...]:
+        """The Debian packages with Python libraries, if the job's Python can import them."""
+        return self.needs.libraries.from_debian if self.python == DEBIANS_PYTHON else ()
+
+    @property
+    def packages(self) -> tuple[str, ...]:
+        """All Debian packages that the job installs."""
+        return tuple(sorted({*self.needs.packages, *self.debians_libraries}))
 
     @property
     def from_index(self) -> bool:
@@ -180,11 +200,15 @@ class Job:
     def preparation(self) -> list[str]:
         """Return the commands that prepare a fresh machine."""
         commands = []
-        if self.needs.packages:
+        if self.packages:
             install = "DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends"
-            commands.append(f"apt-get update -qq && {install} {quote(*self.needs.packages)}")
+            commands.append(f"apt-get update -qq && {install} {quote(*self.packages)}")
         index = f' --index-url "${{{INDEX}:?splitbrain is not on PyPI}}"' if self.from_index else ""
-        commands.append(f"pip install --no-cache-dir{index} {quote(self.install, *self.needs.libraries)}")
+        libraries = self.needs.libraries.for_pip
+        commands.append(f"pip install --no-cache-dir{index} {quote(self.install, *libraries)}")
+        if self.debians_libraries:  # they come last on the path, so they hide nothing that pip has installed
+            site = f"/usr/local/lib/python{self.python}/site-packages"
+            commands.append(f"echo {DEBIANS_LIBRARIES} > {site}/debian.pth")
         return [*commands, *self.setup]
 
     def login(self) -> list[str]:
@@ -207,10 +231,9 @@ class Job:
 
     def replays(self) -> str:
         """Return the command that replays the open findings. One that is merely not seen fails no job."""
-        words = quote(
-            "splitbrain", "findings", "replay", "--store", STORE, *allowing((".", *self.needs.endpoints))
-        )
-        return f"{IF_STORED} {words} || test $? = {UNKNOWN}"
+        allowed = allowing((".", *self.needs.endpoints))
+        words = quote("splitbrain", "findings", "replay", "--pass-unseen", "--store", STORE, *allowed)
+        return f"{IF_STORED} {words}"
 
     def tests(self) -> dict[str, JobStep]:
         """Return the commands that test the systems, by the name of their step."""
@@ -255,7 +278,7 @@ class Job:
             f"{IF_STORED} splitbrain findings shrink --store {STORE} --allow .",
             f"{IF_STORED} splitbrain findings --store {STORE}",
             *[f"{listed} github"] * (service == "github"),
-            f"{listed} junit > {JUNIT}",
+            f'{listed} junit --exit-code "${{code:-0}}" > {JUNIT}',
             *_PRUNE_AND_EXPORT,
         ]
 
@@ -288,6 +311,17 @@ class Job:
     def _warnings_on_installing(self) -> Iterator[str]:
         if _is_too_new(PYTHON) and self.python != PYTHON:
             yield f"The job has Python {self.python}, since some libraries have no wheels for {PYTHON} there."
+        libraries = self.needs.libraries
+        if libraries.from_debian and not self.debians_libraries:
+            yield (
+                f"The job doesn't install {', '.join(libraries.from_debian)}, because Debian builds its "
+                f"libraries for Python {DEBIANS_PYTHON}, and the job has {self.python}. {USE_SETUP}"
+            )
+        for module in libraries.unknown:
+            yield (
+                f"The job doesn't install the Python library {module}, because pip doesn't know where yours "
+                f"came from, and a package of that name on PyPI may be a stranger's. {USE_SETUP}"
+            )
         if self.from_index:
             yield f"splitbrain is not on PyPI, so the job fails unless {INDEX} names an index of your own."
         tags = WHEEL_TAGS.search(self.install)

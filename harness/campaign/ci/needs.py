@@ -19,7 +19,6 @@ from ...faults.targets import split_aim
 from ...plugins import registry
 from ...plugins.allowed_code import code_files
 from ...plugins.build_commands import build_command_of
-from ...plugins.libraries import imported_distributions
 from ...plugins.source_files import FILE_MODULE_PREFIX, roots_of
 from ...runner.plan_choice import named_plan
 from ...runner.prepare import RunOptions, prepare
@@ -29,6 +28,7 @@ from ...servers.images import TOOLS, Image
 from ...servers.roles import compose_files
 from ...simulation.programs import are_in_python, programs_of
 from ...support.server_settings import AT, IMAGE, PROGRAM
+from .libraries import Libraries, libraries_of, url_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -52,7 +52,7 @@ class Needs(NamedTuple):
 
     simulated: bool
     privileged: bool
-    libraries: tuple[str, ...]
+    libraries: Libraries
     packages: tuple[str, ...]
     others: tuple[str, ...]
     endpoints: tuple[str, ...] = ()
@@ -164,10 +164,11 @@ def _plan_needs_a_disk(system: type[System], name: str | None) -> bool:
 
 def needs_of_all(several: Sequence[Needs]) -> Needs:
     """Return what a job needs that tests all of several systems."""
+    by_source = zip(*(each.libraries for each in several), strict=True)
     return Needs(
         simulated=any(each.simulated for each in several),
         privileged=any(each.privileged for each in several),
-        libraries=tuple(sorted({name for each in several for name in each.libraries})),
+        libraries=Libraries(*(tuple(sorted(set().union(*lists))) for lists in by_source)),
         packages=tuple(sorted({name for each in several for name in each.packages})),
         others=tuple(sorted({name for each in several for name in each.others})),
         endpoints=tuple(sorted({url for each in several for url in each.endpoints})),
@@ -204,13 +205,8 @@ def _package_for(program: str) -> str | None:
     return None if IN_THE_IMAGE.fullmatch(name) else INTERPRETERS.get(name, f"the program {name}")
 
 
-def _libraries(classes: list[type]) -> tuple[str, ...]:
-    """Return the packages from an index that these classes' files import, in the versions installed here."""
-    found = imported_distributions(
-        {file for each in classes for base in each.__mro__ for file in _files(base)}
-    )
-    # One that came from a folder or a URL may not be on PyPI, and another package may have its name there.
-    return tuple(f"{each.name}=={each.version}" for each in found if not each.read_text("direct_url.json"))
+def _libraries(classes: list[type]) -> Libraries:
+    return libraries_of({file for each in classes for base in each.__mro__ for file in _files(base)})
 
 
 def _files(value: type) -> Iterator[Path]:
@@ -230,14 +226,10 @@ def installed_from() -> str:
     Raises:
         UsageError: it did not come from a URL that a job could use.
     """
-    source: dict[str, Any] = {}
     with suppress(metadata.PackageNotFoundError):
-        source = json.loads(metadata.distribution("splitbrain").read_text("direct_url.json") or "{}")
-    if source.get("url", "file:").startswith("file:"):
-        raise UsageError(
-            "splitbrain is not on PyPI, and this one was not installed from a URL. Use --install to name "
-            f"what the job installs, {SOURCES}."
-        )
-    version = source.get("vcs_info")
-    url = f"{version['vcs']}+{source['url']}@{version['commit_id']}" if version else str(source["url"])
-    return f"{url}#subdirectory={source['subdirectory']}" if "subdirectory" in source else url
+        if url := url_of(metadata.distribution("splitbrain")):
+            return url
+    raise UsageError(
+        "splitbrain is not on PyPI, and this one was not installed from a URL. Use --install to name "
+        f"what the job installs, {SOURCES}."
+    )

@@ -6,6 +6,7 @@ results it holds (`Lineage`), and each night compares that with the service's li
 the store lacks:
 
     it has an artifact           its store replaces ours if it holds all that ours does, or is merged into it
+    it never began               it had no store, so nothing is missing
     it passed, or was cancelled  it has reported no finding, so we go on without it
     it failed                    this night is UNKNOWN, and so is each later one until the user gives that up
 
@@ -115,6 +116,8 @@ class _Restoring:
                 running.append(night.id.run)
             elif any(self._take(path, night.id) for path in night.downloads()):
                 taken.append(night.id.run)
+            elif night.has_failed and not night.has_begun():
+                lineage.holds.add(night.id)
             else:
                 missing.append(night)
                 if night.has_failed and night.id.run > forget:

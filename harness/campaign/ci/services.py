@@ -5,6 +5,7 @@ from __future__ import annotations
 import heapq
 import json
 import os
+import re
 import shutil
 from functools import partial
 from http import HTTPStatus
@@ -28,8 +29,9 @@ PAUSES = (1, 5, 20, 60)
 """The seconds before each new try of a request. GitHub asks for a minute after it has limited the rate."""
 LONGEST_PAUSE = 300
 PAGE_SIZE = 100
-NOT_OUR_FAILURES = ("runner_system_failure", "stuck_or_timeout_failure", "scheduler_failure")
-"""GitLab's reasons for a failed job that say nothing about its tests."""
+SECTION = re.compile(rb"section_start:\d+:(\w+)")
+BEFORE_THE_CHECKOUT = {b"resolve_secrets", b"prepare_executor", b"prepare_script"}
+"""The sections of a log in which GitLab's runner gets ready for a job, as by pulling its image."""
 
 
 class JobId(NamedTuple):
@@ -40,11 +42,13 @@ class JobId(NamedTuple):
 
 
 class EarlierJob(NamedTuple):
-    """A night that has begun. One that `has_failed` may have found a bug."""
+    """An earlier night. One that `has_failed` may have found a bug, if it `has_begun`."""
 
     id: JobId
     is_over: bool
     has_failed: bool
+    has_begun: Callable[[], bool]
+    """Asks whether it ran at all. A job also fails if no runner takes it, or the minutes are used up."""
     downloads: Callable[[], list[str]]
     """Asks for the paths of its artifacts in the API, the most complete first."""
 
@@ -156,8 +160,13 @@ class GitHub:
                     JobId(run["id"], number),
                     is_over=attempt["status"] == "completed",
                     has_failed=attempt["conclusion"] in ("failure", "timed_out"),
+                    has_begun=partial(self._has_begun, run["id"], number),
                     downloads=partial(self._downloads, run["id"], attempt.get("run_started_at") or ""),
                 )
+
+    def _has_begun(self, run: int, attempt: int) -> bool:
+        jobs = self.api.listed(f"runs/{run}/attempts/{attempt}/jobs", "jobs")
+        return any(job.get("steps") or job.get("runner_name") for job in jobs)
 
     def _downloads(self, run: int, began: str) -> list[str]:
         """List the artifacts of the attempt that `began` at some time. A run has those of all in one list."""
@@ -198,10 +207,23 @@ class GitLab:
                 yield EarlierJob(
                     JobId(pipeline["id"], job["id"]),
                     is_over=job["status"] in ("success", "failed", "canceled"),
-                    has_failed=job["status"] == "failed"
-                    and job.get("failure_reason") not in NOT_OUR_FAILURES,
+                    has_failed=job["status"] == "failed",
+                    has_begun=partial(self._has_begun, job),
                     downloads=[f"jobs/{job['id']}/artifacts"].copy if job.get("artifacts_file") else list,
                 )
+
+    def _has_begun(self, job: Mapping[str, Any]) -> bool:
+        """Return False only if no runner took a job, or its log shows that it never got to the checkout."""
+        if job.get("started_at", "") is None:
+            return False
+        try:
+            self.api.download(f"jobs/{job['id']}/trace", log := BytesIO())
+        except ServiceError as error:
+            if not error.status:
+                raise
+            return True
+        sections = set(SECTION.findall(log.getvalue()))
+        return not sections or not sections <= BEFORE_THE_CHECKOUT
 
 
 def _newest_first(lists: Iterator[Iterator[Any]], oldest: Callable[[], int]) -> Iterator[Any]:

@@ -29,6 +29,7 @@ from ...judging.remarks.lost_files import by_pattern, complaints_in, lost_files
 from ...judging.remarks.lost_replies import Strike, aimed_strikes, suspect_strikes
 from ...judging.signatures import HEADLINE, read_shrunk
 from ...plugins.allowed_code import allowing
+from ...runner.deployment import take_turn
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
 from ...runner.signals import noticing_interrupts
@@ -206,6 +207,7 @@ def shrink_run(
         with writing(folder):
             tempfile.TemporaryFile(dir=folder).close()
     become_root(spec.on, all_users=spec.is_of_compose_project)
+    take_turn(system, spec.hosts)
     violations = [each for each in directory.read_verdict().found if each.kind == kind]
     records, strikes = _suspects(directory, violations)
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:

@@ -325,7 +325,8 @@ def test_removed_rules_are_put_back_and_the_run_says_so(hosts, tmp_path, wait_un
 
 @pytest.mark.cluster
 @pytest.mark.slow
-def test_a_second_run_of_servers_is_refused_with_the_name_of_the_first(hosts, tmp_path):
+def test_a_second_run_of_servers_is_refused_with_the_name_of_the_first(hosts, tmp_path, monkeypatch):
+    monkeypatch.setattr("splitbrain.backends.hosts.turns.WAIT_SECONDS", 2)
     first = tmp_path / "first"
     first.mkdir()
     with idle_servers(hosts, first) as (cluster, _):
@@ -333,7 +334,6 @@ def test_a_second_run_of_servers_is_refused_with_the_name_of_the_first(hosts, tm
         named = (NamedHost("h1", config=str(hosts.config)),)
         prepared = prepare(RunOptions(f"{first}/idle.py:Idle", faults=(), nodes="1", hosts=named))
         second = cluster_for(prepared.resolved, prepared.spec, tmp_path / "nodes")
-        second.placement._patience = 8
         turn = second.turn
         second.turn = lambda seconds: (cluster.turn(0), turn(seconds))  # the first renews its leases
         with pytest.raises(HostsAwayError, match=r"h1: claim: the run first-\w+ has its servers there"):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 import sys
 
 import pytest
@@ -132,6 +133,22 @@ def test_a_host_under_two_names_is_refused(servers, deploy, tmp_path, folder):
 
 
 @pytest.mark.costly
+def test_only_the_address_family_of_the_configuration_is_tried(servers, tmp_path, monkeypatch):
+    address, resolve, families = servers.network.addresses["h2"], socket.getaddrinfo, []
+
+    def both_families(name, port, family=0, *more):
+        families.extend([family] * (name == "db2"))
+        return resolve(address if name == "db2" else name, port, family, *more)
+
+    monkeypatch.setattr(socket, "getaddrinfo", both_families)
+    config = tmp_path / "config"
+    own = f"Host h2\n  HostName db2\n  AddressFamily inet\n  HostKeyAlias {address}\n"
+    config.write_text(own + servers.config.read_text())
+    named = NamedHost("h2", config=str(config), folder=str(tmp_path / "h2"), via="paramiko")
+    assert clean(reach([named]), patience=30.0)["h2"].failure is None
+    assert set(families) == {socket.AF_INET}
+
+
 def test_a_name_that_means_nothing_is_refused_before_any_login(servers):
     with pytest.raises((UsageError, UndecidedError), match=r"no-such.invalid"):
         reach([NamedHost("no-such.invalid", config=str(servers.config))])

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from ....backends.hosts.turns import wait_for_turn
 from ....backends.netns.network import become_root
 from ....errors import UsageError
 from ....execute import execute_run
@@ -76,6 +77,7 @@ class RealRevisions:
 
     def run(self) -> StoredVerdict:
         """Run the plan once with the revision that is checked out, and return the verdict."""
+        wait_for_turn(self.record.spec.hosts)
         with tempfile.TemporaryDirectory(dir=self.tree.path.parent) as folder:
             described = RunDirectory(Path(folder))
             store = Path(folder, "store")
