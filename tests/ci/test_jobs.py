@@ -246,7 +246,7 @@ def test_a_path_reaches_the_command_as_it_is_and_is_no_expression(written, tmp_p
     (tmp_path / name).mkdir()
     shutil.copy(tmp_path / "binary", tmp_path / name)
     text = written(service, f"{tmp_path}/{name}/binary", "--install", f"./{name}").out
-    ours = r"\$\{\{ (!cancelled|always|github\.|env\.STORE_KEY|vars\.).*? \}\}"
+    ours = r"\$\{\{ (!cancelled|always|github\.|job\.status|env\.STORE_KEY|vars\.).*? \}\}"
     assert not re.search(r"\$\{\{|\$\[\[", re.sub(ours, "", text))
     pip, run, *_ = calls_of(commands_of(service, text))
     assert (pip[-1], run[:3]) == (f"./{name}", ["splitbrain", "run", f"./{name}/binary"])
