@@ -10,7 +10,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+
+if TYPE_CHECKING:
+    from splitbrain.steps import Step
 
 Valid: TypeAlias = Literal["unknown"] | bool
 Certificate: TypeAlias = Mapping[str, Any]
@@ -85,6 +88,10 @@ class CheckResult:
     """For an unknown result, the advice in `reason` that still applies if another method fails as well."""
     is_overruled: bool = False
     """Whether the result is unknown because a second check disproved the violation that was found."""
+    headline: str = ""
+    """For an unknown result, a short sentence with its cause, if `reason` doesn't begin with that."""
+    steps: Sequence[Step] = ()
+    """For an unknown result, what the user can do about it. Without any, the step is that of its `cause`."""
     staleness: Mapping[str, Any] | None = None
     """How stale the reads were, if that was measured. A verdict has it among its `measurements`."""
 

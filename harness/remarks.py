@@ -6,7 +6,7 @@ since the readers of histories make remarks too.
 
 
 class Aside(str):
-    """A remark that may explain why a verdict is UNKNOWN. For other verdicts, only `--verbose` shows it."""
+    """A remark that only `--verbose` and the pages show, because it is minor or a row says the same."""
 
     __slots__ = ()
 

@@ -95,6 +95,7 @@ def pytest_runtest_setup(item):
 def _state_of_the_session(tmp_path_factory):
     """Keep the tests away from the user's own state, where splitbrain notes what runs have left to undo."""
     with pytest.MonkeyPatch.context() as patch:
+        patch.delenv("GITHUB_STEP_SUMMARY", raising=False)  # that of the job which runs these tests
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         yield Path(os.environ["XDG_STATE_HOME"])
 

@@ -18,6 +18,7 @@ from splitbrain.faults.base import parameters
 from splitbrain.judging import administration, catching_up, log_growth
 from splitbrain.judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR
 from splitbrain.plugins import registry
+from splitbrain.sanity_checks import SANITY_CHECKS
 from splitbrain.servers.faults.lookup import faults_of_servers
 from splitbrain.spec.resolve import CONSISTENCY
 from splitbrain.spec.workload_options import defaults_of
@@ -385,7 +386,8 @@ def _verdicts() -> str:
             one recovery in a hundred may be late."""
         ),
         table(
-            ("check", "it passes if"), [(f"`{name}`", said) for name, said in verdict.SANITY_CHECKS.items()]
+            ("check", "it passes if"),
+            [(f"`{name}`", demand.condition) for name, demand in SANITY_CHECKS.items()],
         ),
         "## Causes of UNKNOWN",
         "With `--json`, an UNKNOWN verdict has one or more of these words in its field `causes`:",

@@ -22,7 +22,8 @@ READ = {
         "How long a simulated node may compute in one step before it counts as stuck. "
         f"{STEP_SECONDS:g} s by default."
     ),
-    "SPLITBRAIN_SHOW_OUTPUT": "If it is set, a simulated Python program also logs to your terminal.",
+    "GITHUB_STEP_SUMMARY": "The file to which each verdict is appended as Markdown. GitHub Actions sets it.",
+    "SPLITBRAIN_SHOW_OUTPUT": "If it is set, simulated nodes and Python programs also log to your terminal.",
     "SPLITBRAIN_UNCOMPILED": "If it is 1, splitbrain runs its Python source, and no compiled module.",
     "SPLITBRAIN_BUILD_CACHE": "The folder in which an installation keeps the modules that it has compiled.",
     "SPLITBRAIN_SSH_KEY": "In a job of `splitbrain ci`, the secret with the private key for your hosts.",

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed, show_name
 
+from ..steps import Step, Then
 from .interpretations.fields import ALL_THAT_APPLY
 from .shown_reading import reading_text
 
@@ -44,34 +45,41 @@ def ask_by_file(verdict: Verdict, path: Path) -> Verdict:
         return verdict
     # The question is the reason of the first check, which the verdict's own reason quotes.
     first, *others = verdict.checks
-    question = question_with_file(first.reason, first.offers, verdict.history, path)
+    question, steps = question_with_file(first.reason, first.offers, verdict.history, path)
     reason = verdict.reason.replace(first.reason, question)
-    return replace(verdict, reason=reason, checks=[replace(first, reason=question), *others])
+    return replace(
+        verdict, reason=reason, checks=[replace(first, reason=question, steps=steps or first.steps), *others]
+    )
 
 
-def question_with_file(question: str, offers: Sequence[Offer], history: History, path: Path) -> str:
+def question_with_file(
+    question: str, offers: Sequence[Offer], history: History, path: Path
+) -> tuple[str, tuple[Step, ...]]:
     """Write the guessed meaning of a log's fields to a file, and return `question` naming that file.
 
-    The file's name replaces the list of `offers`. The question is returned unchanged if it is about only one
-    field, or if no file can be written.
+    The file's name replaces the list of `offers`, and the step that is returned too uses it. The question is
+    unchanged, and has no step, if it is about only one field or if no file can be written.
     """
     log = history.log
     if log is None or ALL_THAT_APPLY not in question or not offers or not path.is_file():
-        return question
+        return question, ()
     # Fields that compete for one role, such as two that may be the key, count once. Their questions share
     # the same assumption.
     paths = {asked.assumed: asked.path for asked in log.questions if not asked.is_remote}.values()
     fields = [show_name(log.table.short_name(field)) for field in dict.fromkeys(paths)]
     if len(fields) <= 1 or (file := _write_beside(path, reading_text(log, history, path))) is None:
-        return question
+        return question, ()
     # The list of offers begins with the words `ALL_THAT_APPLY`, and ends with the last offer. Keep the text
     # around it.
     before = question.partition(ALL_THAT_APPLY)[0]
     after = question.rpartition(str(offers[-1]))[2]
     name = shlex.quote(str(file))
-    return (
+    text = (
         f"{before}{name} was written, with some values of {listed(fields)}. Confirm or correct its "
         f"lines that are marked as open, and check again with --reading {name}.{after}"
+    )
+    return text, (
+        Step("confirm or correct the open lines of that file", Then.CHECK, ("--reading", str(file))),
     )
 
 

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from .. import steps
 from ..errors import UNKNOWN
 from ..judging.conclusion.summary import (
     Summary,
@@ -39,6 +40,7 @@ from ..report.campaign_summary import (
 from ..report.code_changes import changed_files, changes_file, read_changes
 from ..report.text import plural
 from ..search.real.follow_up import settling_command
+from ..steps import Step
 from ..store.findings.known import Marks
 from ..store.findings.states import CLOSED
 from ..store.run_journals import RunResult, share_under_faults
@@ -97,17 +99,18 @@ def summarise(
         doubt for test in reversed(judged) if test.counts.outcomes or not interrupted for doubt in test.doubts
     ]
     doubts += totals.doubts_about_night()
-    doubts.sort(key=lambda doubt: doubt.sentence.endswith(MORE_TIME))  # any other reason says more
+    doubts.sort(key=lambda doubt: doubt.step == MORE_TIME)  # any other reason says more
     try:
         bounds = judge_bounds(campaign, totals.real_runs)
     except DamagedBaselineError as error:
         bounds = []
-        doubts.append(Doubt(Cause.SET_UP, str(error)))
+        doubts.append(Doubt(Cause.SET_UP, str(error), steps.CORRECT_IT))
     if interrupted:
-        sentence = (
-            why if why.endswith(".") else f"{why or 'It was interrupted'}; the same command resumes it."
+        can_resume = not why.endswith(".")
+        sentence = f"{why or 'It was interrupted'}; the same command resumes it." if can_resume else why
+        doubts.insert(
+            0, Doubt(Cause.INTERRUPTED, sentence, Step("resume it") if can_resume else steps.CORRECT_IT)
         )
-        doubts.insert(0, Doubt(Cause.INTERRUPTED, sentence))
     crash = next(
         (f"{test.title}: {unrepeated_crash(test.search)}" for test in tests if test.search.crashes), ""
     )
@@ -138,6 +141,7 @@ def summarise(
         valid=verdict.valid,
         exit_code=code,
         reason=reason,
+        steps=tuple(doubt.step for doubt in verdict.doubts[:1]) if verdict.valid == "unknown" else (),
         campaign=campaign.folder.name,
         plan=campaign.record.source,
         folder=str(campaign.folder),
@@ -218,7 +222,7 @@ def _conclude(
         sentence = (
             f"{plural(totals.broken_runs, 'run')} could not be carried out. The first: {broken[0].reason}"
         )
-        doubts = [Doubt(Cause.HARNESS_ERROR, sentence), *doubts]
+        doubts = [Doubt(Cause.HARNESS_ERROR, sentence, steps.CORRECT_IT), *doubts]
     summary = summary_of(
         runs,
         f"{passed}, but {missed}" if missed else f"{passed}.",

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from splitbrain.checkers.values import listed
 
+from .. import steps
 from ..faults.targets import split_aim
 from ..judging.conclusion.doubts import doubts_about_known_runs, doubts_about_recurring
 from ..judging.rules.objections import Doubt
@@ -23,6 +24,7 @@ from ..search.tally import SearchResult
 from ..search.task import Task
 from ..search.verdict import conclude_search
 from ..simulation.coverage import milestones_of
+from ..steps import Step
 from ..store.findings.scope import groups_of
 from ..store.run_journals import FAILED, RunResult
 from ..support.kept_secrets import by_name, concealed_words
@@ -42,7 +44,7 @@ if TYPE_CHECKING:
 
 MAX_LISTED_RUNS = 5
 """Maximum number of runs that could not be carried out and are listed individually."""
-MORE_TIME = "Give it more time or runs."
+MORE_TIME = Step("raise `hours` or `runs` in the campaign's file, and run it again")
 OUTCOMES = ("valid", "invalid", "unknown", FAILED)
 
 
@@ -199,7 +201,9 @@ class TestCounts:
         name = self.title
         defect = f"a bug ({' and '.join(test.bugs)}) planted in" if test.bugs else "a weakened"
         if self.real_runs and runs == self.outcomes[FAILED]:
-            yield Doubt(Cause.NEVER_CAME_UP, f"{name} could not be run: {self.real_runs[0].reason}")
+            yield Doubt(
+                Cause.NEVER_CAME_UP, f"{name} could not be run: {self.real_runs[0].reason}", steps.CORRECT_IT
+            )
             return
         if test.canary:
             if not self.outcomes["invalid"]:
@@ -207,19 +211,21 @@ class TestCounts:
                     Cause.TESTED_TOO_LITTLE,
                     f"The canary, {defect} {name} to test the campaign, was not detected in "
                     f"{plural(runs, 'run')}, so this campaign may have missed real bugs too.",
+                    MORE_TIME,
                 )
             return
         if not runs:
             yield Doubt(
                 Cause.TESTED_TOO_LITTLE,
-                f"{name} was not run at all: the campaign ended before its turn. {MORE_TIME}",
+                f"{name} was not run at all: the campaign ended before its turn.",
+                MORE_TIME,
             )
             return
         too_few_left = () if test.bugs else doubts_about_known_runs(self.known_runs, self.outcomes["valid"])
         for doubt in (*conclude_search(self.search, may_be_short=True).doubts, *too_few_left):
-            yield Doubt(doubt.cause, f"{name}: {doubt.sentence}")
+            yield doubt._replace(sentence=f"{name}: {doubt.sentence}")
         if not may_be_short and (few := self.too_few):
-            yield Doubt(Cause.TESTED_TOO_LITTLE, f"{name} had {few}. {MORE_TIME}")
+            yield Doubt(Cause.TESTED_TOO_LITTLE, f"{name} had {few}.", MORE_TIME)
 
 
 class Totals:

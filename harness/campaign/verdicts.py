@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from ..judging.conclusion.summary import about_known, unrepeated_crash
 from ..judging.rules.objections import Doubt
 from ..report.text import plural
+from ..steps import Step
 from ..store.findings.configuration import in_words
 from ..store.findings.states import OPEN_STATES
 from ..verdict import Cause
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
     from ..store.run_journals import RunResult
     from .totals import TestCounts
     from .triage import CampaignFinding
+
+LOOK_AT_FINDINGS = Step("look into that finding, and run the campaign again")
 
 
 class JudgedTest(NamedTuple):
@@ -76,7 +79,10 @@ def judge_tests(
         sentences = [*counts.suspected, *suspected.get(place, ())]
         for shown in own:
             sentences += _doubts_about_finding(shown, tests)
-        doubts = [Doubt(Cause.NOT_DECIDED, f"{counts.title}: {sentence}") for sentence in sentences]
+        doubts = [
+            Doubt(Cause.NOT_DECIDED, f"{counts.title}: {sentence}", LOOK_AT_FINDINGS)
+            for sentence in sentences
+        ]
         judged.append(JudgedTest(counts, failing, [*doubts, *counts.doubts(may_be_short=bool(failing))]))
     return judged
 

@@ -20,11 +20,13 @@ from ..commands.which_code import say_if_no_revision
 from ..errors import VALID, UndecidedError, UsageError, is_disk_refusal
 from ..plugins import registry
 from ..report.campaign import CampaignLine, render_campaign, render_dry_run
+from ..report.card.of_campaign import card_of_campaign
 from ..runner.deployment import take_turn
 from ..support.resources import workers
 from .options import (
     BUDGET,
     FILE,
+    add_to_job_summary,
     as_json,
     console,
     emit,
@@ -32,6 +34,7 @@ from .options import (
     jobs_option,
     json_option,
     store_option,
+    typed_command,
     verbose_option,
 )
 from .run_flags import install_option
@@ -162,5 +165,6 @@ def campaign(
         junit=junit,
         totals=totals,
     )
-    emit(as_json(summary) if json_output else render_campaign(summary, verbose=is_verbose()))
+    emit(as_json(summary) if json_output else render_campaign(summary, typed_command(), verbose=is_verbose()))
+    add_to_job_summary(lambda: card_of_campaign(summary, typed_command()))
     return summary.exit_code

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -19,12 +20,23 @@ from ..report.output_files import Files, with_context, write_files, write_junit
 from ..verdict import Verdict, failed
 from .check_options import check_options, file_options
 from .help import OptionsByTopic
-from .options import FILE, PATH, console, emit, is_verbose, jobs_option, verbose_option
+from .options import (
+    FILE,
+    PATH,
+    add_to_job_summary,
+    console,
+    emit,
+    is_verbose,
+    jobs_option,
+    typed_command,
+    verbose_option,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ..analysis.batch import Batch
+    from ..report.card.parts import Card
 
 MAX_FILES_WITH_PROGRESS = 50
 
@@ -120,10 +132,18 @@ def check(
 
 
 def _as_json(verdict: Verdict) -> str:
+    add_to_job_summary(lambda: _card_of(verdict), verdict.run)
     return json.dumps(verdict.to_json(), default=str)
 
 
+def _card_of(verdict: Verdict, *, is_alone: bool = True) -> Card:
+    from ..report.card.of_run import card_of
+
+    return card_of(with_context(verdict).stored, typed_command() if is_alone else None)
+
+
 def _as_text(verdict: Verdict) -> str:
+    from ..report.card.of_run import card_of
     from ..report.verdict import render_verdict
 
     document = with_context(verdict).stored
@@ -133,7 +153,9 @@ def _as_text(verdict: Verdict) -> str:
         from ..report.text import terminal_width
 
         cycles = further_cycles(document, verdict.history, terminal_width())
-    return render_verdict(document, verbose=is_verbose(), further=cycles)
+    card = card_of(document, typed_command())
+    add_to_job_summary(lambda: card, verdict.run)
+    return render_verdict(document, card, verbose=is_verbose(), further=cycles)
 
 
 def _opened(path: Path) -> Path:
@@ -206,7 +228,9 @@ def _answer_many(
         else:
             verdict = one_run.doubting(alone)
             line = summary.add(str(path), verdict)
-            emit(_as_json(verdict) if json_output else line)
+            emit(json.dumps(verdict.to_json(), default=str) if json_output else line)
+            if verdict.exit_code != VALID:
+                add_to_job_summary(partial(_card_of, verdict, is_alone=False), verdict.run)
     if not summary.codes:
         raise UsageError(f"None of the {len(batch.paths)} files is a history; check one alone to see why.")
     if not json_output:

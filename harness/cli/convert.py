@@ -15,7 +15,7 @@ from ..analysis.options import CheckOptions
 from ..errors import UNKNOWN, VALID, UsageError
 from ..support.files import replacing
 from .check_options import reading_options
-from .options import FILE, PATH
+from .options import FILE, PATH, typed_command
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -32,8 +32,8 @@ def convert(file: Path, out: Path, **options: Any) -> int:
     """
     from ..analysis.asking_by_file import question_with_file
     from ..analysis.converting import question_before_converting, what_is_left_out, why_edn_would_differ
-    from ..report.text import terminal_width
-    from ..report.verdict import headline
+    from ..report.card.of_conclusion import card_of_conclusion
+    from ..report.card.text import as_text
     from ..store.stored_verdict import Conclusion
 
     form = FORMS.get(out.suffix)
@@ -48,9 +48,9 @@ def convert(file: Path, out: Path, **options: Any) -> int:
         raise UsageError(str(error)) from error
     if question := question_before_converting(history, asked):
         text, offers = question
-        text = question_with_file(text, offers, history, file)
-        verdict = Conclusion(reason=f"{out} was not written. {text}", offers=tuple(offers))
-        click.echo("\n".join(headline(verdict, terminal_width())))
+        text, steps = question_with_file(text, offers, history, file)
+        verdict = Conclusion(reason=f"{out} was not written. {text}", offers=tuple(offers), steps=steps)
+        click.echo(as_text(card_of_conclusion(verdict, typed_command())))
         return UNKNOWN
     if out.suffix == ".edn" and (why := why_edn_would_differ(history, asked)):
         raise UsageError(f"{out} was not written. {why}")

@@ -10,6 +10,7 @@ import click
 from .help import OptionsByTopic, option
 from .options import (
     POSITIVE,
+    add_to_job_summary,
     completing,
     console,
     emit,
@@ -17,6 +18,7 @@ from .options import (
     json_option,
     junit_option,
     store_option,
+    typed_command,
     verbose_option,
     write_junit_if_asked,
 )
@@ -90,8 +92,8 @@ def run(
     from ..commands.run_series import conclude_run_series, run_series
     from ..errors import UNKNOWN
     from ..judging.conclusion.summary import ManyRuns
-    from ..report.text import terminal_width
-    from ..report.verdict import headline
+    from ..report.card.of_conclusion import card_of_conclusion
+    from ..report.card.text import as_text
     from ..spec.members import arguments_as_settings
     from ..spec.options import RunOptions
     from ..verdict import failed
@@ -111,8 +113,11 @@ def run(
         return verdicts[0].exit_code
     write_junit_if_asked([each.to_json() for each in verdicts])
     summary = conclude_run_series(verdicts, store)
-    if len(verdicts) > 1 and not json_output:  # with --json, each line of the output is one run
-        emit("\n".join(["", *headline(summary.stated(ManyRuns), terminal_width())]))
+    if len(verdicts) > 1:
+        card = card_of_conclusion(summary.stated(ManyRuns))
+        add_to_job_summary(lambda: card)
+        if not json_output:  # with --json, each line of the output is one run
+            emit(f"\n{as_text(card)}")
     return summary.exit_code
 
 
@@ -147,13 +152,15 @@ def show_verdict(verdict: Verdict, *, json_output: bool, repetitions: Repetition
     """Print a verdict. With `repetitions`, it stands for a series of replays."""
     from msgspec.structs import replace
 
-    from ..report.tested import without_known_values
+    from ..report.card.of_run import card_of
     from ..report.verdict import render_verdict
     from ..support.typed_json import to_json
 
+    shown = replace(verdict.stored, regression=repetitions)
+    card = card_of(shown, typed_command())
+    add_to_job_summary(lambda: card, verdict.run)
     if json_output:
         more = {"regression": to_json(repetitions)} if repetitions else {}
         emit(json.dumps(verdict.to_json() | more, default=str))
     else:
-        shown = replace(verdict.stored, regression=repetitions)
-        emit(render_verdict(shown if is_verbose() else without_known_values(shown), verbose=is_verbose()))
+        emit(render_verdict(shown, card, verbose=is_verbose()))

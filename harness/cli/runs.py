@@ -149,12 +149,12 @@ def runs(store: Path, *, limit: int, form: str, rebuild: bool, exit_code: int, *
     if form == "json":
         emit("\n".join(map(json.dumps, found)))
     elif form == "github":
-        emit(report.render_annotations(found), commands=True)
+        emit(report.render_annotations(found, store), commands=True)
     elif form == "junit":  # it says that it is UTF-8, which standard output may not be
         from ..report.junit_file import with_an_error
         from ..spec.sharing import secrets_to_withhold
 
-        text = secrets_to_withhold(store).mask(report.render_junit(found))
+        text = secrets_to_withhold(store).mask(report.render_junit(found, store))
         text = (
             with_an_error(text, "A step of the job failed. Its log says why.").rstrip() if exit_code else text
         )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -9,13 +10,14 @@ import click
 from ..commands.shrink import KeptCase, ShrinkOptions
 from ..commands.shrink import shrink as shrink_failure
 from ..errors import INVALID, UNKNOWN
-from ..report.real_search import render_shrunk
-from .options import PATH, as_json, console, emit, json_option, time_option
+from ..report.card.of_shrinking import card_of_shrunk_plan, card_of_story
+from ..report.card.parts import NextStep, Row
+from ..report.card.text import as_text
+from ..store.directory import RunDirectory
+from .options import PATH, add_to_job_summary, as_json, console, emit, json_option, time_option, typed_command
 from .run_flags import install_option
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from ..search.real.results import Shrunk
 
 
@@ -53,13 +55,11 @@ def show_shrunk(result: KeptCase | Shrunk, *, json_output: bool) -> int:
     """Print the result of shrinking, and return the exit code."""
     if isinstance(result, KeptCase):
         case, story = result
-        paths = (
-            f"story:   {case.files[1]}\ndiagram: {case.files[2]}\nrun:     {case.run}\nrepeat:  {case.replay}"
-        )
-        emit(as_json(case) if json_output else f"{story}\n{paths}")
-        return INVALID
-    plan = f"plan:   {result.plan}\n" if result.plan else ""
-    others = "".join(f"other bug: {path}\n" for path in result.other_runs)
-    paths = f"{others}{plan}repeat: {result.replay}"
-    emit(as_json(result) if json_output else f"{render_shrunk(result)}\n\n{paths}")
-    return INVALID if result.repeated else UNKNOWN
+        places = [Row("story", case.files[1]), Row("diagram", case.files[2]), Row("run", case.run)]
+        card = card_of_story(RunDirectory(Path(case.run)).read_verdict().title, story)
+        card = card._replace(places=places, steps=[NextStep(command=case.replay)])
+    else:
+        card = card_of_shrunk_plan(result, typed_command())
+    add_to_job_summary(lambda: card)
+    emit(as_json(result.case if isinstance(result, KeptCase) else result) if json_output else as_text(card))
+    return INVALID if card.word == "INVALID" else UNKNOWN

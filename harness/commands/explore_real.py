@@ -17,8 +17,8 @@ from ..faults.kinds.connections import strikes_left_out
 from ..maelstrom.system import executable_of
 from ..plugins import registry
 from ..plugins.allowed_code import allow
+from ..report.explore import progress_line
 from ..report.progress import LiveLine
-from ..report.real_search import progress_line
 from ..runner.deployment import take_turn
 from ..runner.prepare import RunOptions
 from ..search.known_bugs import marks_for_search

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Unpack
 
@@ -12,12 +12,16 @@ from ..backends.capabilities import is_simulated
 from ..backends.netns.network import become_root
 from ..errors import UsageError
 from ..execute import describe, execute_run
-from ..report.progress import LiveLine
+from ..report.run_progress import Bounds, RunLine, RunState
+from ..runner.longer_faults import long_enough_for_a_proof
 from ..runner.prepare import Prepared, prepare
 from ..runner.signals import passing_interrupts_on
 from ..simulation.programs import check_simulable_programs
 from ..spec.keywords import run_options
+from ..spec.record import stored_record
+from ..store.recognise import FOLLOW_UP
 from ..support.server_settings import names_running_system
+from ..support.typed_json import to_json
 from .which_code import say_if_no_revision
 
 if TYPE_CHECKING:
@@ -89,20 +93,37 @@ def run_with_progress(
     console.say(describe(prepared))
     say_if_no_revision(prepared.resolved.system, console)
     plan = prepared.spec.plan
-    duration = plan.duration + plan.recovery
+    bounds = Bounds(
+        plan.duration, len(plan.faults), prepared.resolved.system.recovery, prepared.spec.operation_timeout
+    )
 
-    with LiveLine(console.stream) as live:
+    with RunLine(bounds, console.stream) as live, live.showing_slow_steps():
 
         def watch(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-            live.update(
+            state = RunState(
+                phase,
                 elapsed=(now - interpreter.skipped) / 1e9,
-                skipped=interpreter.skipped / 1e9,
-                duration=duration,
                 ok=interpreter.ok,
                 fail=interpreter.fail,
                 info=interpreter.info,
-                faults=nemesis.status.active,
-                phase="" if phase == "main" else phase,
+                active_faults=nemesis.status.active,
+                past_faults=len(nemesis.status.past),
+                skipped=interpreter.skipped / 1e9,
             )
+            live.update(state)
 
-        return execute_run(prepared, store, watch, fail_fast=fail_fast, say=console.say)
+        verdict, directory = execute_run(prepared, store, watch, fail_fast=fail_fast, say=console.say)
+    _leave_follow_up(prepared, verdict, directory)
+    return verdict, directory
+
+
+def _leave_follow_up(prepared: Prepared, verdict: Verdict, directory: RunDirectory) -> None:
+    """Write the plan that would prove or clear a run's outage, if longer faults can do that."""
+    outage = verdict.stored.context.outage if verdict.valid == "unknown" else None
+    if outage is None or prepared.spec.endpoints:
+        return
+    plan = stored_record(directory).spec.plan
+    longer = long_enough_for_a_proof(plan, outage.during, prepared.resolved.system.recovery)
+    if longer != plan:
+        with suppress(UsageError):  # the verdict then names another step
+            directory.write(FOLLOW_UP, to_json(longer))

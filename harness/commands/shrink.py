@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..errors import UsageError
 from ..plugins.allowed_code import allowing
-from ..report.real_search import SHRINKING, render_shrink_step
 from ..report.search_progress import SearchProgress
+from ..report.shrunk_plans import SHRINKING, render_shrink_step
 from ..report.simulated_failure import keep_other_bugs, refuse_foreign_files, write_failure
 from ..runner.signals import interrupts
 from ..search.real.shrink_run import ShrinkStep, shrink_run

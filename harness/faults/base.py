@@ -298,8 +298,21 @@ def not_promised(system: type[System], faults: Collection[str]) -> str:
     """Return a sentence on the faults that a system's `tolerates` doesn't list, "" if there are none."""
     if not (beyond := not_tolerated(system, faults)):
         return ""
-    named = " and ".join(name.rpartition(":")[2] for name in beyond)
+    named = " and ".join(name_of_own_fault(name) or name.rpartition(":")[2] for name in beyond)
     return f"{BEYOND_THE_MODEL} {system.name}: it doesn't claim to survive {named} (see its `tolerates`)."
+
+
+def name_of_own_fault(reference: str) -> str:
+    """Return the `name` of a fault that is given as "./file.py:Class", or "" for any other.
+
+    It is also "" if the file can't be loaded here.
+    """
+    if ":" not in reference:
+        return ""
+    try:
+        return str(vars(registry.find("faults", reference).value).get("name", ""))
+    except UsageError:
+        return ""
 
 
 def _implied_by(name: str) -> str | None:

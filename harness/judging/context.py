@@ -13,7 +13,11 @@ of a verdict's JSON. Times are seconds since the run began.
     notes         those in the evidence: `node`, `line`, `time`
     size          a sentence, if a search changed the number of nodes
     outage        if a real run leaves an outage unproved: `during`, the groups of faults under which it was
-    excused       the longest outage of a run that passed: its `seconds`, and a `sentence` on why it passed
+    excused       the longest outage of a run that passed: its `seconds`, a `sentence` on why it passed,
+                  and the same in `brief`
+    commonest_error      the `text` of the error that clients got most often, and how many `times`
+    knows_who_answered   true if an operation's `node` is the one that answered it. A client library may
+                  choose its own server, so there it is only the node to which the operation was sent
     busy          how the machine of a real run was too busy, if it was
     mishaps       in simulation, the messages that were lost, duplicated or late (`spec/mishaps.py`)
 """
@@ -31,6 +35,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.isolation.evidence import described
 from splitbrain.checkers.values import listed
 
+from ..faults.base import name_of_own_fault
 from ..support.typed_json import to_json
 
 if TYPE_CHECKING:
@@ -57,6 +62,7 @@ def context_of(
     lines: Sequence[Mapping[str, Any]] | None = None,
     mishaps: Mishaps | None = None,
     size: str = "",
+    knows_who_answered: bool = False,
 ) -> dict[str, Any]:
     """Return the nodes, times and faults around some violations, as the `context` of a verdict's JSON.
 
@@ -74,6 +80,8 @@ def context_of(
         context["mishaps"] = to_json(mishaps)
     if violations and size:
         context["size"] = size
+    if violations and knows_who_answered:
+        context["knows_who_answered"] = True
     context["faults"] = sorted(fault_entries, key=lambda fault: fault["began"])
     context["operations"] = list(_describe_operations(history, in_witness, cited, lines))
     context["notes"] = _describe_notes(evidence, notes or {})
@@ -189,8 +197,10 @@ def _describe_fault(record: FaultRecord, began: int) -> dict[str, Any]:
         "fault": record.fault,
         "nodes": list(record.nodes),
         "down": list(record.silent),
-        "effect": ", ".join(record.nodes),
+        "effect": _nodes_in_words(record),
     }
+    if name := name_of_own_fault(record.fault):
+        fields["name"] = name
     cut_links = set(record.impaired) - set(record.strained)
     if cut_links and not record.silent:
         fields["effect"] = cut_in_words(cut_links)
@@ -202,6 +212,16 @@ def _describe_fault(record: FaultRecord, began: int) -> dict[str, Any]:
     if record.between:
         fields["between"] = list(record.between)
     return fields
+
+
+def _nodes_in_words(record: FaultRecord) -> str:
+    """Name the nodes of a fault. One that only got a call may have been asked to act on another."""
+    actions = [(each.get("action"), each.get("node")) for each in record.evidence]
+    called = {node for action, node in actions if action == "Call"}
+    only_called = called - {node for action, node in actions if action != "Call"}
+    hit = ", ".join(node for node in record.nodes if node not in only_called)
+    asked = [node for node in record.nodes if node in only_called]
+    return ", ".join(filter(None, [hit, f"through {listed(asked)}" if asked else ""]))
 
 
 def cut_in_words(links: Collection[tuple[str, str]]) -> str:

@@ -16,7 +16,8 @@ from __future__ import annotations
 from itertools import chain
 from typing import TYPE_CHECKING, Any
 
-from ..verdict import SANITY_CHECK_CAUSES, Cause
+from .. import sanity_checks
+from ..verdict import Cause
 from .rules.availability import DURING
 from .rules.counted_attempts import back_at, counted_in
 from .rules.facts import Facts, Span
@@ -101,11 +102,10 @@ def _is_back(facts: Facts, attempt: Attempt) -> bool:
 def has_outage(judgement: Judgement, *, interrupted: bool) -> bool:
     """Return whether a run has an outage that is no violation, because it was too short or has an excuse."""
     undecided = [check for check in judgement.checks if check.valid == "unknown"]
-    # `SANITY_CHECK_CAUSES` lists the sanity checks that fail for other reasons than an outage.
     failed = [
         sanity_check.gate
         for sanity_check in judgement.gates
-        if not sanity_check.held and sanity_check.gate not in SANITY_CHECK_CAUSES
+        if not sanity_check.held and sanity_checks.is_about_service(sanity_check.gate)
     ]
     if interrupted:  # then the final operations are missing for no fault of the system
         undecided = [check for check in undecided if check.checker in (*CHECKS_OF_SERVICE, "crash")]

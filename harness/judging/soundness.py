@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..verdict import SanityCheck
+from .rules.objections import seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -59,7 +60,7 @@ def _check_seeded_bug(bugs: Sequence[str], results: Sequence[CheckResult]) -> li
     if not bugs:
         return []
     found = any(result.valid is False for result in results)
-    sentence = f"{' and '.join(bugs)} {'was found' if found else 'was not found; try another --seed'}"
+    sentence = f"{' and '.join(bugs)} {'was found' if found else 'was not found'}"
     return [SanityCheck("seeded-bug-found", held=found, observed=sentence)]
 
 
@@ -81,6 +82,8 @@ def _how_it_ended(outcome: Outcome, results: Sequence[CheckResult]) -> str:
     """Return why a run ended early, or "" if it did not."""
     if outcome.lost:
         return outcome.lost
+    if outcome.signal and not outcome.stopped:
+        return f"The run was cut short by {outcome.signal} after {seconds(outcome.ended)}."
     if not outcome.stopped:
         return "The run was cut short." if outcome.interrupted else ""
     if any(result.violations for result in results):

@@ -24,17 +24,18 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.liveness import HealthySpan, check_liveness
-from splitbrain.checkers.result import CheckResult
 
 from ..spec.reach import Reach
 from .rules.default_claims import stalls_with_default_named
-from .rules.excuses import unasked_leader
+from .rules.excuses import excused, unasked_leader
 from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.service import is_awaited_in_silence, may_have_come_back
 from .rules.timeline import claimed_reach
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+
+    from splitbrain.checkers.result import CheckResult
 
     from .checks import RecordedRun
     from .rules.facts import Facts
@@ -61,8 +62,7 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
     if result.violations and _was_not_asked_in_the_end(facts, result.violations[0].evidence):
         return []  # the other rules report the outage as far as it is known
     if result.violations and (excuse := unasked_leader(facts)):
-        reason = f"{result.violations[0].summary} This is not counted as a violation: {excuse.why}."
-        return [CheckResult(result.checker, "unknown", result.method, reason, cause=excuse.cause)]
+        return [excused(result.violations[0], excuse).as_result(result.checker, result.method)]
     return [] if result.certificate is None else [stalls_with_default_named(facts, result)]
 
 

@@ -123,6 +123,8 @@ class Guard:
         named = self._is_named(file) or self._is_named(root) or module in self._modules
         beside = named_by is not None and self._is_named(named_by) and file.is_relative_to(named_by.parent)
         if not named and not beside:
+            if not digests.keys() <= self._remembered:  # another command may have allowed it since
+                self._remembered |= _remembered()
             if not digests or not digests.keys() <= self._remembered:
                 whose = "is a run's copy of" if run_with_copy(file) else "holds"
                 raise NotAllowedError(
@@ -147,7 +149,7 @@ class Guard:
         if self.names_system:
             self._named_programs.add(real)
         key = _sha256(repr((digest(real), list(arguments))).encode())
-        if key in self._remembered:
+        if key in self._remembered or key in _remembered():
             return
         if not self.names_system and not self._is_named(real):
             raise NotAllowedError(
@@ -158,6 +160,7 @@ class Guard:
 
     def admit_beside(self, adapter: Path, files: Iterable[Path]) -> None:
         """Raise `UsageError` unless the files that an adapter's servers use are allowed. Remember them."""
+        self._remembered |= _remembered()
         new = {key: each for each in files if (key := digest(each)) not in self._remembered}
         for file in new.values():
             if not self._is_trusted(adapter.resolve()) and not self._is_named(file.resolve()):

@@ -20,15 +20,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from msgspec import UNSET
+from msgspec.structs import replace
 
-from ..store.findings.scope import WITH, WITHOUT
-from .code_changes import changes_file
-from .explore import extent_in_words
+from .card.text import as_text, joined
 from .junit import JunitCase, Suite, render_suites
 from .progress import LiveLine
-from .tested import not_tested_in_words
-from .text import GAP, plural, printable, render_table, terminal_width, wrap
-from .verdict import command_line, headline, joined
+from .text import GAP, plural, render_table, terminal_width, wrap
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -41,12 +38,10 @@ if TYPE_CHECKING:
         RunsUnderFault,
         SummarisedFinding,
     )
+    from .card.commands import Typed
 
-MAX_FINDINGS, MAX_BRIEF_FINDINGS = 10, 3
-"""Findings in the text, with and without `verbose`. The others are counted, and the page has them all."""
-MAX_BRIEF_LIMITS = 3
-MAX_BRIEF_TESTS = 20
-NEAR_A_KNOWN_FINDING = "It resembles a known finding, but differs from it as the end of its ID says."
+MAX_FINDINGS = 10
+"""So many findings are named in a sentence or a list. The others are counted."""
 MINUTE, HOUR = 60, 3600
 _PASSED = ""
 """The outcome of a JUnit case that has passed."""
@@ -84,52 +79,26 @@ def duration(seconds: float) -> str:
 
 def render_campaign(
     summary: CampaignSummary,
+    asked: Typed | None = None,
     *,
     width: int | None = None,
     verbose: bool = False,
     colour: bool | None = None,
 ) -> str:
-    """Return a campaign's summary as text: the verdicts, the findings, caveats, and commands to run next.
+    """Return a campaign's card as text. `verbose` adds its details, and a table of the runs of each test."""
+    from .card.of_campaign import card_of_campaign  # which uses the words of this module
 
-    `verbose` adds the expected findings, the bounds that were kept, and the runs of each test and fault.
-    """
-    width = terminal_width() if width is None else width
-    failing = [finding for finding in summary.findings if finding.is_failing and (verbose or finding.wanting)]
-    shown = failing[: MAX_FINDINGS if verbose else MAX_BRIEF_FINDINGS]
-    evidence = [
-        _finding(finding, width, with_story=finding is shown[0] and finding.wanting) for finding in shown
-    ]
-    if len(failing) > len(shown):
-        evidence.append([f"The report has {plural(len(failing) - len(shown), 'more finding')}."])
-    evidence += [_earlier_finding(finding, width) for finding in summary.findings if not finding.is_failing]
-
-    tested: list[str] = []
-    for sentence in _limits(summary, verbose=verbose):
-        tested += wrap(sentence, width - len(GAP), rest=GAP)
-    head = headline(summary.conclusion, width, colour=colour)
-    sections = [head, _verdicts(summary.tests, width, verbose=verbose), *evidence, tested]
-    if verbose:
-        rows = [_table_row(test) for test in [*summary.tests, *summary.canaries]]
-        sections.append([render_table(rows, list(rows[0]), width=width)])
-        sections.append(wrap(f"Runs under each fault: {_by_fault(summary.coverage)}.", width, rest=GAP))
-    return joined([*sections, _next_commands(summary, shown)])
+    rows = [_table_row(test) for test in [*summary.tests, *summary.canaries]] if verbose else []
+    table = [[render_table(rows, list(rows[0]), width=width)]] if rows else []
+    return as_text(
+        card_of_campaign(summary, asked), width=width, colour=colour, verbose=verbose, appendix=table
+    )
 
 
-def _verdicts(tests: Sequence[CountedTest], width: int, *, verbose: bool) -> list[str]:
-    """Return a line for each test, with its verdict and its runs. Of very many, the last are counted."""
-    ordered = worst_first(test for test in tests if test.verdict)
-    listed = ordered if verbose else ordered[:MAX_BRIEF_TESTS]
-    lines = [
-        line
-        for test in listed
-        for line in wrap(
-            f"{what(test)}: {runs_in_words(test)}", width, f"{GAP}{str(test.verdict).upper():<7}{GAP}"
-        )
-    ]
-    if rest := Counter(str(test.verdict).upper() for test in ordered[len(listed) :]):
-        counted = ", ".join(f"{count:,} {verdict}" for verdict, count in rest.items())
-        lines.append(f"{GAP}The report has {plural(rest.total(), 'more test')}: {counted}.")
-    return lines
+def with_bounds(test: CountedTest, summary: CampaignSummary) -> CountedTest:
+    """Return a test whose verdict is "missed" if only a bound keeps it from passing."""
+    missed = [bound.told for bound in summary.bounds if bound.state == "missed" and bound.key == test.key]
+    return replace(test, verdict="missed", reason=missed[0]) if missed and test.verdict == "valid" else test
 
 
 def worst_first(tests: Iterable[CountedTest]) -> list[CountedTest]:
@@ -158,84 +127,6 @@ def about_undone(summary: CampaignSummary) -> str:
     if len(told) > MAX_FINDINGS:
         told[MAX_FINDINGS:] = [f"{len(told) - MAX_FINDINGS:,} more"]
     return f"Left undone, and first in the next campaign: {'; '.join(told)}." if told else ""
-
-
-def _earlier_finding(finding: SummarisedFinding, width: int) -> list[str]:
-    """Return the few lines of a finding that did not show in this campaign."""
-    state = f"    {finding.id}  {printable(finding.told)}"
-    return [finding.heading, state, *wrap(finding.replayed, width, "    ")]
-
-
-def _next_commands(summary: CampaignSummary, shown: Sequence[SummarisedFinding]) -> list[str]:
-    """Return the last lines: files to open and commands to run. `shown` are the failing findings above."""
-    commands = [f"report: {summary.folder}/report.html"]
-    commands += [f"settle: {command}" for command in summary.settle]
-    commands += [f"outage: {outage.run}" for outage in summary.cleared_outages[:MAX_BRIEF_LIMITS]]
-    for system in summary.systems:
-        if shown and system.changed:
-            changes = changes_file(Path(summary.folder), system.system)
-            commands.append(f"changed since the campaign before: {changes}")
-    if summary.findings:
-        show_first = ["show", shown[0].id] if shown else []
-        commands.append(command_line("next", "findings", *show_first, "--store", summary.store))
-    return commands
-
-
-def _limits(summary: CampaignSummary, *, verbose: bool) -> Iterator[str]:
-    """Yield sentences on what a campaign tested, and on the caveats that its verdict's reason leaves out."""
-    faults = {coverage.fault for coverage in summary.coverage} - {"none"}
-    under = f"under {plural(len(faults), 'kind')} of fault" if faults else "without faults"
-    yield f"Made {plural(summary.runs, 'run')} of {plural(len(summary.tests), 'test')}, {under}."
-    if undone := about_undone(summary):
-        yield undone
-    if share := summary.under_faults:
-        yield f"Real runs spent {100 * share:.0f} % of their time under faults."
-    if canaries := summary.canaries:
-        detected = sum(bool(canary.convicted) for canary in canaries)
-        yield (
-            f"Canaries (bugs that are planted to prove that the campaign can find one): {detected} of "
-            f"{len(canaries)} detected."
-        )
-    if verbose or summary.valid is not False:
-        yield from left_out(summary)
-    bounds = [bound.told for bound in summary.bounds if verbose or bound.state != "kept"]
-    limits = [sentence for sentence in (*bounds, *summary.doubts) if sentence not in summary.reason]
-    yield from limits[: None if verbose else MAX_BRIEF_LIMITS]
-    if verbose:
-        yield from (f"{name}: {extent}" for name, extent in looked(summary.tests))
-    elif len(limits) > MAX_BRIEF_LIMITS:
-        yield f"--verbose lists {plural(len(limits) - MAX_BRIEF_LIMITS, 'more limit')}."
-
-
-def left_out(summary: CampaignSummary) -> Iterator[str]:
-    """Yield sentences on what a campaign's real tests did not cover, and on outages that were tolerated."""
-    for test in summary.tests:
-        not_tested = not_tested_in_words(test.not_tested)
-        for sentence in filter(None, [test.alarm, not_tested]):
-            yield f"{what(test)}. {sentence}"
-    if longest := summary.longest_outage:
-        yield longest
-    if outages := summary.cleared_outages:
-        yield (
-            f"{plural(len(outages), 'run')} had an outage, but passed in a later repetition. "
-            f"In {outages[0].test}: {outages[0].reason}"
-        )
-
-
-def looked(tests: Sequence[CountedTest]) -> Iterator[tuple[str, str]]:
-    """Yield each simulated test that found nothing, as its description and what its search covered."""
-    for test in tests:
-        if test.extent is not UNSET and not test.invalid:
-            few = f" It had {test.too_few}." if test.too_few else ""
-            yield what(test), extent_in_words(test.extent) + few
-
-
-def _by_fault(coverage: Sequence[RunsUnderFault]) -> str:
-    """List the faults with their runs, summed over all systems; the page has them for each system."""
-    runs: Counter[str] = Counter()
-    for counted in coverage:
-        runs[counted.fault] += counted.runs
-    return ", ".join(f"{fault} {count:,}" for fault, count in sorted(runs.items())) or "none"
 
 
 def rate_of(finding: SummarisedFinding) -> str:
@@ -339,24 +230,6 @@ def what(test: DescribedTest) -> str:
     chosen = (*test.settings, *(test.workload_options or ()))
     settings = f" ({', '.join(chosen)})" if chosen else ""
     return f"{canary}{test.system}{settings}{bugs} on {test.on}{workload}{under}"
-
-
-def _finding(finding: SummarisedFinding, width: int, *, with_story: bool) -> list[str]:
-    """Return the lines of text for a finding that showed in a campaign.
-
-    With `with_story`, a short timeline of the failure replaces the one-sentence description.
-    """
-    lines = [finding.heading, f"    {finding.id}  {printable(finding.told)}: {rate_of(finding)}"]
-    resembles_known_finding = WITH in finding.id or WITHOUT in finding.id
-    if resembles_known_finding:
-        lines += wrap(NEAR_A_KNOWN_FINDING, width, "    ")
-    if finding.told_settings:
-        lines += wrap(finding.told_settings, width, "    ")
-    if with_story and finding.brief:
-        lines += [f"    {line}".rstrip() for line in finding.brief.splitlines()]
-    else:
-        lines += wrap(finding.sentence, width, "    ")
-    return [*lines, f"    {printable(finding.command)}"]
 
 
 def render_dry_run(dry_run: Outline) -> str:

@@ -12,26 +12,36 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import quote
 
-from msgspec.structs import replace
-
 from ..store.findings.states import OPEN_STATES
 from ..store.stored_verdict import word_of
 from ..support.documents import Json, typed
 from .campaign import (
-    about_undone,
     covered,
     duration,
-    left_out,
-    looked,
     rate_of,
     runs_in_words,
     what,
+    with_bounds,
     worst_first,
 )
-from .campaign_summary import CampaignSummary, CountedTest, SummarisedFinding
+from .campaign_summary import CampaignSummary, SummarisedFinding
+from .card.of_campaign import card_of_campaign
+from .measurements import bounded_figure
 from .pages import render
 
 NEWS = ("new", "returned", "gone")
+WITH_A_SECTION = (
+    "VALID",
+    "INVALID",
+    "UNKNOWN",
+    "MISSED",
+    "more tests",
+    "failure",
+    "more",
+    "expected",
+    "earlier",
+)
+"""The rows of the card that the page tells at greater length."""
 
 
 class FindingRow(NamedTuple):
@@ -52,6 +62,7 @@ def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = Fals
     news = [row for row in rows if row.finding.change in NEWS and row.finding.state != "seeded"]
     others = [row for row in rows if row not in news]
     before = summary.before
+    card = card_of_campaign(summary)
     return render(
         "campaign.html",
         layout="site.html" if served else "base.html",
@@ -61,8 +72,7 @@ def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = Fals
         started=summary.started[:16].replace("T", " "),
         took=duration(summary.seconds if summary.took is None else summary.took),
         verdicts=[
-            _with_bounds(test, summary)
-            for test in worst_first(test for test in summary.tests if test.verdict)
+            with_bounds(test, summary) for test in worst_first(test for test in summary.tests if test.verdict)
         ],
         runs_in_words=runs_in_words,
         word=word_of(summary.conclusion),
@@ -73,25 +83,17 @@ def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = Fals
         still_open=[row for row in others if row.finding.state in OPEN_STATES],
         expected=[row for row in others if row.finding.state not in OPEN_STATES],
         bounds=summary.bounds,
-        measured=_format_measurement,
+        measured=bounded_figure,
         tests=[*summary.tests, *summary.canaries],
         what=what,
-        looked=list(looked(summary.tests)),
-        doubts=[*summary.doubts, *filter(None, [about_undone(summary)]), *left_out(summary)],
         faults=faults,
         coverage=coverage,
         store=summary.store,
         plan=summary.plan,
         runs=summary.runs,
-        reason=summary.reason,
+        card=card._replace(rows=[row for row in card.rows if row.label not in WITH_A_SECTION]),
         failed=summary.failed,
     )
-
-
-def _with_bounds(test: CountedTest, summary: CampaignSummary) -> CountedTest:
-    """Return a test whose verdict is "missed" if only a bound keeps it from passing."""
-    missed = [bound.told for bound in summary.bounds if bound.state == "missed" and bound.key == test.key]
-    return replace(test, verdict="missed", reason=missed[0]) if missed and test.verdict == "valid" else test
 
 
 def _row(finding: SummarisedFinding, store: str) -> FindingRow:
@@ -103,7 +105,3 @@ def _row(finding: SummarisedFinding, store: str) -> FindingRow:
         report=f"/run/{quote(str(Path(run).relative_to(store)))}" if run else "",
         command=f"{finding.command} {shlex.join(finding.allow)}".rstrip(),
     )
-
-
-def _format_measurement(value: float | None) -> str:
-    return "" if value is None else f"{value:,.4g}"

@@ -15,6 +15,7 @@ from splitbrain.checkers.result import Valid, Violation
 
 from ..errors import UNKNOWN
 from ..search.extent import Reached
+from ..steps import Step
 from ..store.findings.nights import FAILING
 from ..store.findings.titles import capitalized, title_of
 from ..store.stored_verdict import Bound, Conclusion
@@ -199,6 +200,7 @@ class CampaignSummary(Document, frozen=True, kw_only=True):
     valid: Valid = "unknown"
     exit_code: int = UNKNOWN
     reason: str = ""
+    steps: tuple[Step, ...] = ()
     campaign: str
     plan: str
     folder: str
@@ -236,7 +238,7 @@ class CampaignSummary(Document, frozen=True, kw_only=True):
     def conclusion(self) -> Conclusion:
         """The verdict with its reason."""
         bounds = tuple(Bound(requirement=each.bound, held=each.state != "missed") for each in self.bounds)
-        return Conclusion(valid=self.valid, reason=self.reason, requirements=bounds)
+        return Conclusion(valid=self.valid, reason=self.reason, steps=self.steps, requirements=bounds)
 
 
 class PlannedTest(DescribedTest, frozen=True, kw_only=True):

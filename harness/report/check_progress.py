@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from functools import cache
 from threading import Event, Thread
 from time import monotonic
 from typing import TYPE_CHECKING
@@ -13,6 +14,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.budget import Budget
 
     from ..support.slow_steps import SlowStep
+    from .progress import LiveLine
 
 FIRST_UPDATE_SECONDS = 2.0
 SLOW_STEP_SECONDS = 5.0
@@ -49,26 +51,38 @@ def _showing(describe: Callable[[float], tuple[str, str]], after: float) -> Iter
     `describe` is called with the seconds so far. It returns the line and a state. If standard error is no
     terminal, a change of that state causes a new line to be written.
     """
+    with ExitStack() as stack:
+
+        @cache
+        def line() -> LiveLine:
+            from .progress import LiveLine  # most checks are over before they need it
+
+            return stack.enter_context(LiveLine())
+
+        def tell(elapsed: float) -> None:
+            told, state = describe(elapsed)
+            line().say(told.rstrip("; "), elapsed, state=state or None)
+
+        with meanwhile(tell, after):
+            yield
+
+
+@contextmanager
+def meanwhile(tell: Callable[[float], None], after: float) -> Iterator[None]:
+    """While a block runs, call `tell` with its seconds twice a second, once it has taken `after` seconds."""
     done = Event()
-    teller = Thread(target=_tell, args=(describe, after, done), daemon=True)
+    began = monotonic()
+
+    def keep_telling() -> None:
+        pause = after
+        while not done.wait(pause):
+            tell(monotonic() - began)
+            pause = UPDATE_SECONDS
+
+    teller = Thread(target=keep_telling, daemon=True)
     teller.start()
     try:
         yield
     finally:
         done.set()
         teller.join()
-
-
-def _tell(describe: Callable[[float], tuple[str, str]], after: float, done: Event) -> None:
-    began = monotonic()
-    if done.wait(after):
-        return
-    from .progress import LiveLine
-
-    with LiveLine() as line:
-        while True:
-            elapsed = monotonic() - began
-            told, state = describe(elapsed)
-            line.say(told.rstrip("; "), elapsed, state=state or None)
-            if done.wait(UPDATE_SECONDS):
-                return

@@ -6,8 +6,6 @@ import shlex
 from bisect import bisect_left
 from typing import TYPE_CHECKING, Any
 
-from msgspec.structs import replace
-
 from splitbrain.checkers.isolation.evidence import described
 from splitbrain.checkers.isolation.levels import DEFAULT, LEVELS, OF_REGISTERS
 from splitbrain.checkers.verifier.isolation.executions import MODEL as PREDICATES
@@ -16,9 +14,11 @@ from splitbrain.checkers.verifier.workloads.check import WORKLOADS
 
 from ..store.evidence import StoredViolation
 from ..verdict import Cause
+from .card.of_run import card_of
+from .card.text import as_text, indented
 from .story.build import story_of
 from .text import GAP, as_json, plural, printable, shorten, terminal_width, wrap
-from .verdict import every_violation, headline, indented, joined, limits, what_was_tested
+from .verdict import other_violations
 from .witness.labels import label_of
 from .witness.view import POSITIONS
 
@@ -72,22 +72,25 @@ def render_explanation(
 ) -> str:
     """Return a verdict with its whole evidence. `history` and `proof` show the order of a valid history."""
     width = terminal_width() if width is None else width
-    tested = [*what_was_tested(verdict, width, verbose=False), *limits(verdict, width, verbose=False)]
+    card = card_of(verdict)
+    appendix: list[Sequence[str]] = []
     if verdict.violations:
+        story = story_of(verdict)
         evidence = [violation.evidence for violation in verdict.violations]
         cites = any(fields.operations or fields.cited_operations for fields in evidence)
-        if cites and not (history is not None and history.by_line):
-            tested += wrap(POSITIONS, width)
-        sections = every_violation(verdict, headline(verdict, width, colour=colour), width)
-        story = story_of(verdict)
-        told = [*wrap(story.heading, width), *indented(story.lines())] if story else []
-        cycles = further_cycles(verdict, history, width) if history is not None else []
-        return joined([*sections, cycles, told, [*tested, *_proof_lines(verdict, width)]])
-    head = headline(replace(verdict, reason=paragraph(verdict, with_proof=False)), width, colour=colour)
-    if verdict.valid is not True:
-        return joined([[*head, *indented(tested)]])
-    order = list(_orders(history, proof, width)) if history is not None and proof is not None else []
-    return joined([[*head, *indented(tested)], order, _proof_lines(verdict, width)])
+        appendix = [
+            *other_violations(verdict, width),
+            further_cycles(verdict, history, width) if history is not None else [],
+            [*wrap(story.heading, width), *indented(story.lines())] if story else [],
+            wrap(POSITIONS, width) if cites and not (history is not None and history.by_line) else [],
+        ]
+        card = card._replace(rows=[row for row in card.rows if row.label not in ("also", "violations")])
+    elif verdict.valid is True and history is not None and proof is not None:
+        appendix = [list(_orders(history, proof, width))]
+    if verdict.valid != "unknown":
+        appendix.append(_proof_lines(verdict, width))
+        card = card._replace(steps=(), places=())
+    return as_text(card._replace(details=()), width=width, colour=colour, verbose=True, appendix=appendix)
 
 
 def further_cycles(verdict: StoredVerdict, history: History, width: int) -> list[str]:

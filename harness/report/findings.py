@@ -22,11 +22,11 @@ from ..store.recognise import shrunk_runs
 from ..support.server_settings import AT
 from ..support.typed_json import to_json
 from ..verdict import kind_in_words
+from .card.text import command_line, joined
 from .code_changes import changes_before, read_changes
 from .described_finding import DescribedFinding, SeenAt
 from .stored_story import read_story
 from .text import number, plural, printable, terminal_width, wrap
-from .verdict import command_line, joined
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -8,15 +8,21 @@ from xml.etree import ElementTree as ET
 
 from ..errors import UsageError
 from ..store.directory import RunDirectory
-from ..store.findings.fingerprint import title_of_run
-from ..store.findings.titles import capitalized
-from ..store.stored_verdict import ReportedVerdict
+from ..store.stored_verdict import ReportedVerdict, StoredVerdict
 from ..support.documents import Json, typed
 from ..support.kept_secrets import known_secrets
+from .card.of_run import card_of
+from .card.text import as_text
 from .text import printable
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from .card.parts import Card
+
+OUTCOMES = {"VALID": "", "INVALID": "failure", "MISSED": "failure", "UNKNOWN": "error"}
+WIDTH = 1_000
+"""No sentence is broken, since a CI system does that, and a secret must stay whole to be masked."""
 
 
 class JunitCase(NamedTuple):
@@ -84,44 +90,28 @@ def _suite(suite: Suite) -> ET.Element:
     return element
 
 
-def render_junit(verdicts: Sequence[Json]) -> str:
-    """Return a test case for each verdict: a violation or a missed bound fails, and unknown is an error."""
-    return render_suites(
-        Suite(
-            "splitbrain",
-            [_of_verdict(typed(ReportedVerdict, verdict)) for verdict in verdicts],
-        )
+def render_junit(verdicts: Sequence[Json], cards: Sequence[Card] = ()) -> str:
+    """Return a test case for each verdict. Those on runs and files need no `cards`, but a search does."""
+    cards = cards or [card_of(typed(StoredVerdict, verdict)) for verdict in verdicts]
+    cases = [
+        _of_verdict(typed(ReportedVerdict, each), card) for each, card in zip(verdicts, cards, strict=True)
+    ]
+    return render_suites(Suite("splitbrain", cases))
+
+
+def case_of(card: Card, group: str, name: str, seconds: float) -> JunitCase:
+    """Return the test case of a card: a violation or a missed bound fails, and unknown is an error."""
+    message = " ".join([card.headline, *card.lead[:1]])
+    _, *details = as_text(card._replace(headline="", lead=card.lead[1:]), width=WIDTH, colour=False).split(
+        "\n"
     )
+    return JunitCase(group, name, OUTCOMES[card.word], message, details, seconds)
 
 
-def _of_verdict(verdict: ReportedVerdict) -> JunitCase:
+def _of_verdict(verdict: ReportedVerdict, card: Card) -> JunitCase:
     path = Path(str(verdict.file or verdict.run or f"explore/{verdict.system}"))
-    outcome = "" if verdict.valid is True else "failure" if verdict.valid is False else "error"
-    if not outcome and not all(bound.held for bound in verdict.requirements):
-        outcome = "failure"
-    details = [str(each.summary) for each in verdict.violations]
-    if verdict.violations and verdict.context.faults:
-        from .witness.view import witness_of
-
-        details[1:1] = filter(None, [witness_of(verdict.violations[0], verdict.context).where])
-    name = path.name
-    if verdict.run and (tested := _what_ran(Path(verdict.run))):
-        name = tested
-        details = [f"Run {verdict.run}.", *details]
-    return JunitCase(str(path.parent), name, outcome, _message(verdict), details, float(verdict.seconds))
-
-
-def _message(verdict: ReportedVerdict) -> str:
-    """Return the message of a JUnit test case: the titles of the violations, then the verdict's reason.
-
-    A search has the titles of its findings. For a run or a file, the title is made from the evidence.
-    """
-    violations = verdict.violations
-    titles = "; ".join(dict.fromkeys(found.title for found in violations if found.title))
-    heading = capitalized(titles) or title_of_run(
-        [each.found for each in violations if each.fields is not None]
-    )
-    return f"{heading}. {verdict.reason}" if heading else str(verdict.reason)
+    name = (verdict.run and _what_ran(Path(verdict.run))) or path.name
+    return case_of(card, str(path.parent), name, float(verdict.seconds))
 
 
 def _what_ran(run: Path) -> str:

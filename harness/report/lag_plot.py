@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from .history_data import FaultSpan
 
 # Sizes in pixels.
-WIDTH, HEIGHT, LEFT, RIGHT, TOP, BOTTOM = 720.0, 230.0, 80.0, 16.0, 26.0, 28.0
+WIDTH, HEIGHT, LEFT, RIGHT, TOP, BOTTOM = 720.0, 230.0, 96.0, 16.0, 26.0, 28.0
 MICROSECONDS = 1e6
 
 

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID, WORD_OF_CODE
+from .card.text import coloured
 from .text import GAP, plural, printable, render_table, terminal_width, wrap
-from .verdict import coloured
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
-from .text import GAP, as_json, number, plural, shorten, wrap
+from .text import as_json, number, plural, shorten
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -38,38 +39,38 @@ SIMULATED_BUGS = {
     "swapped": "two answers in the wrong order",
 }
 MAX_EXAMPLES = 3
-BLIND_SPOTS = "Examples of the test's blind spots (these are not bugs in your system):"
+BLIND_SPOT = "a blind spot of the test, and no bug of yours:"
 OUTCOMES = {"fail": "failed", "info": "outcome unknown"}
 
 
-def sensitivity_lines(score: Sensitivity | None, width: int, *, details: bool = True) -> Iterator[str]:
-    """Say how many simulated bugs the history would have caught; with `details`, which it would miss."""
-    if score is None:
-        return
-    caught = score.caught
-    tried = score.bugs
+def sensitivity_sentences(score: Sensitivity) -> Iterator[str]:
+    """Say how many simulated bugs the history would have caught, and then which it would miss."""
     silent = score.no_effect
-    if not tried:
+    if not score.bugs:
         told = (
             f"none of {plural(silent, 'simulated bug')} had a visible effect, so none would have been caught"
         )
-        yield from wrap(
-            f"Sensitivity: {told if silent else 'no bug could be simulated in this history'}.", width
-        )
+        yield told if silent else "no bug could be simulated in this history"
         return
     more = f"; {silent:,} more had no visible effect" if silent else ""
     undecided = f"; {score.undecided:,} not decided in time" if score.undecided else ""
-    told = f"{caught:,} of {plural(tried, 'simulated bug')} would have been caught"
-    yield from wrap(f"Sensitivity: {told}{more}{undecided}.", width)
-    if details:
-        for kind, tally in score.by_kind.items():
-            if tally.tried:
-                told = f"{SIMULATED_BUGS.get(kind, kind)}: {tally.caught} of {tally.tried} caught"
-                yield from wrap(told, width, GAP)
-        if score.missed:
-            yield from wrap(BLIND_SPOTS, width, GAP)
-        for sentence in score.missed[:MAX_EXAMPLES]:
-            yield from wrap(sentence, width, f"{GAP}- ")
+    yield f"{score.caught:,} of {plural(score.bugs, 'simulated bug')} would have been caught{more}{undecided}"
+    for kind, tally in score.by_kind.items():
+        if tally.tried:
+            yield f"{SIMULATED_BUGS.get(kind, kind)}: {tally.caught} of {tally.tried} caught"
+    for sentence in score.missed[:MAX_EXAMPLES]:
+        yield f"{BLIND_SPOT} {sentence}"
+
+
+def bounded_figure(bound: str, value: float | None) -> str:
+    """Return the figure, with its unit, of the measurement that a bound such as "p99<=50ms" is about."""
+    if value is None:
+        return ""
+    from ..judging.measurements import REQUIRABLE
+
+    name = re.split("[<>=]", bound)[0].strip()
+    unit = "per second" if name == "throughput" else REQUIRABLE.get(name, "")
+    return f"{number(value)} {unit}".rstrip()
 
 
 def measurement_lines(measurements: Mapping[str, Any], width: int) -> Iterator[str]:

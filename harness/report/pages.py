@@ -12,6 +12,8 @@ from functools import cache
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from jinja2 import Environment
     from markupsafe import Markup
 
@@ -38,6 +40,7 @@ def _templates() -> Environment:
     environment.filters["number"] = "{:,}".format
     environment.filters["code"] = _with_code
     environment.filters["arrows"] = _with_whole_arrows
+    environment.filters["prose"] = lambda sentence: _with_code(sentence, _with_whole_arrows)
     return environment
 
 
@@ -48,21 +51,25 @@ def _without_controls(value: object) -> object:
     return value
 
 
-def _with_code(sentence: str) -> Markup:
-    """Escape a sentence, and format text between backticks as code."""
+def _with_code(sentence: str, otherwise: Callable[[str], str] = str) -> Markup:
+    """Escape a sentence, and format text between backticks as code. `otherwise` formats the rest."""
     from markupsafe import Markup
 
     parts = re.split(r"`([^`]+)`", sentence)
     return Markup().join(
-        Markup("<code>{}</code>").format(each) if n % 2 else each for n, each in enumerate(parts)
+        Markup("<code>{}</code>").format(each) if n % 2 else otherwise(each) for n, each in enumerate(parts)
     )
 
 
 def _with_whole_arrows(sentence: str) -> Markup:
-    """Escape a sentence, and keep the browser from breaking a line inside `->`."""
+    """Escape a sentence, and keep the browser from breaking a line inside `->` or `-rw->`."""
     from markupsafe import Markup
 
-    return Markup('<span class="arrow">-&gt;</span>').join(sentence.split("->"))
+    parts = re.split(r"((?:-[\w-]{1,20})?->)", sentence)
+    return Markup().join(
+        Markup('<span class="arrow">{}</span>').format(each) if n % 2 else each
+        for n, each in enumerate(parts)
+    )
 
 
 def for_script(data: Any) -> str:

@@ -1,38 +1,21 @@
-"""The progress line of a run, on standard error.
+"""A progress line, on standard error.
 
 On a terminal the line is redrawn in place, at most five times a second. Elsewhere (a CI log) a plain line is
-written when the state has changed, at most every five seconds, and otherwise once a minute. Time is the run's
-own, as given to `update`. If standard error can't be written, progress stops but the run continues.
+written when the state has changed, at most every five seconds, and otherwise once a minute. Time is that
+given to `say`. If standard error can't be written, progress stops but the work continues.
 """
 
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, NamedTuple, Self, TextIO
+from typing import Self, TextIO
 
 from ..support.terminal import overwrite_line
 from .text import shorten, terminal_width
 
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-
 REDRAW_SECONDS = 0.2
 LOG_LINE_SECONDS = 5.0
 UNCHANGED_LOG_LINE_SECONDS = 60.0
-RATE_WINDOW_SECONDS = 1.0
-PHASES = {
-    "drain": "waiting for open operations",
-    "heal": "ending the faults",
-    "recovery": "recovering",
-    "final": "last operations",
-}
-
-
-class Sample(NamedTuple):
-    """How many operations had completed at an instant."""
-
-    elapsed: float
-    completed: int
 
 
 class LiveLine:
@@ -50,8 +33,6 @@ class LiveLine:
         self._line = ""
         self._shown = ""
         self._silent = False
-        self._since = Sample(0.0, 0)
-        self._rate = 0.0
 
     def __enter__(self) -> Self:
         return self
@@ -62,42 +43,6 @@ class LiveLine:
             self._draw()
         if self._on_terminal and self._shown:
             self._write("\n")
-
-    def update(
-        self,
-        *,
-        elapsed: float,
-        duration: float,
-        ok: int,
-        fail: int,
-        info: int,
-        rate: float | None = None,
-        faults: Sequence[str] = (),
-        phase: str = "",
-        skipped: float = 0.0,
-    ) -> None:
-        """Update the progress line with a run's elapsed seconds, counts of outcomes and active faults.
-
-        `rate` is in operations a second. If it is None, it is measured over the last second or so. `phase`
-        names the phase after the faults. `skipped` are the seconds by which the nodes' clocks were moved
-        forward. A sweep's trials have no planned length, and pass a `duration` of 0.
-        """
-        completed = ok + fail + info
-        if completed < self._since.completed:  # the run is being made again
-            self._since = Sample(elapsed, completed)
-        passed = elapsed - self._since.elapsed
-        if passed >= RATE_WINDOW_SECONDS or (self._since.completed == 0 and passed > 0):
-            self._rate = (completed - self._since.completed) / passed
-            self._since = Sample(elapsed, completed)
-        speed = f"{self._rate if rate is None else rate:6,.0f} ops/s"
-        counts = f"ok {ok:,}  failed {fail:,}  unknown {info:,}"
-        on = f"faults: {', '.join(faults)}" if faults else PHASES.get(phase, phase) or "no faults now"
-        times = f"{elapsed:5.1f}/{duration:.1f} s"
-        if not duration or elapsed > duration:  # a run waits for its system as long as that takes
-            times = f"{elapsed:5.1f} s".ljust(len(times) if duration else 0)
-        if skipped:
-            times = f"{elapsed:5.1f} s, for the nodes {elapsed + skipped:,.0f} s"
-        self.say(f"{times}  {speed}  {counts}  {on}", elapsed, state=on)
 
     def say(self, line: str, elapsed: float, *, at_once: bool = False, state: object = None) -> None:
         """Set the text of the progress line, and draw it unless it was drawn very recently.
@@ -116,6 +61,12 @@ class LiveLine:
         """Write a sentence that stays; the progress line continues below it."""
         self._write(sentence, over=self._on_terminal)
         self._write("\n")
+
+    def erase(self) -> None:
+        """Take the line off a terminal, and forget it, so that it is not drawn again at the end."""
+        if self._on_terminal and self._shown:
+            self._write("", over=True)
+        self._line = self._shown = ""
 
     def _draw(self) -> None:
         self._shown = self._line

@@ -56,9 +56,9 @@ def lanes(
     for each in verdict.context.faults or ():
         end = ended // MICROSECOND if each.ended is None else round(each.ended * 1e6)
         span = [round(each.began * 1e6), end]
-        on[each.fault].append([*span, "fault", each.effect])
-        for node in each.down:
-            down[node].append([*span, "down", each.fault])
+        on[each.title].append([*span, "fault", each.effect])
+        for node in each.stopped:
+            down[node].append([*span, "down", each.title])
         for node, kind, text in _sides(each.cut, list(notes)):
             cut_off[node].append([*span, kind, text])
     for crash in (each.evidence for each in verdict.violations if each.kind == "CRASH"):

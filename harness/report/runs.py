@@ -2,16 +2,25 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
+from ..errors import UsageError
+from ..store.directory import RunDirectory
 from ..store.stored_verdict import word_of
-from .junit import JunitCase, Suite, render_suites
+from .card.of_run import card_of
+from .card.parts import Card, NextStep, Row, command
+from .card.text import joined
+from .junit import JunitCase, Suite, case_of, render_suites
 from .measurements import measured_rows
 from .text import as_json, plural, printable, shorten, terminal_width, wrap
-from .verdict import joined, legend
+from .verdict import legend
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
 
     from ..store.stored_verdict import StoredVerdict
 
@@ -117,40 +126,57 @@ def _moment(fault: Mapping[str, Any]) -> str:
     return f"at {fault.get('at')} s" if when is None else f"at {when.get('effect')!r}"
 
 
-def render_junit(runs: Sequence[Mapping[str, Any]]) -> str:
-    """Return runs as JUnit's XML, which CI systems show: a test case for each run."""
+def card_of_listed(run: Mapping[str, Any], store: Path) -> Card:
+    """Return the card of a run in the index. One that has no verdict gets the index's words on why."""
+    folder = store / run["path"]
+    if run["verdict"] not in ("damaged", "running"):
+        with suppress(UsageError):
+            verdict = RunDirectory(folder).read_verdict()
+            # The store may have been moved, as the artifact of a job is.
+            replay = verdict.replay and verdict.replay.replace(str(verdict.run), str(folder))
+            return card_of(replace(verdict, run=str(folder), replay=replay))
+    step = NextStep(command=command("report", folder))
+    return Card("UNKNOWN", str(run["reason"]), steps=[step], places=[Row("run", str(folder))])
+
+
+def render_junit(runs: Sequence[Mapping[str, Any]], store: Path) -> str:
+    """Return the runs of a store as JUnit's XML, which CI systems show: a test case for each run."""
     systems = sorted({each["system"] for each in runs})
-    suites = [Suite(name, [_test_case(each) for each in runs if each["system"] == name]) for name in systems]
+    suites = [
+        Suite(name, [_test_case(each, store) for each in runs if each["system"] == name]) for name in systems
+    ]
     return render_suites(suites).rstrip()
 
 
-def _test_case(run: Mapping[str, Any]) -> JunitCase:
-    not_passed = "skipped" if run.get("is_known") else "failure"
-    return JunitCase(
-        group=f"splitbrain.{run['system']}",
-        name=f"{what(run) or 'run'}, seed {run['seed']}",
-        outcome=not_passed if run["verdict"] in NOT_PASSED else "",
-        message=_titled_reason(run),
-        details=[f"Run {run['path']}.", *run.get("story", "").splitlines()],
-        seconds=run["seconds"] or 0,
+def _test_case(run: Mapping[str, Any], store: Path) -> JunitCase:
+    card = card_of_listed(run, store) if run["verdict"] in NOT_PASSED else Card("VALID", "")
+    name = f"{what(run) or 'run'}, seed {run['seed']}"
+    case = case_of(card, f"splitbrain.{run['system']}", name, run["seconds"] or 0)
+    return case._replace(
+        outcome="skipped" if case.outcome and run.get("is_known") else case.outcome,
+        details=[*case.details, *run.get("story", "").splitlines()],
         kind=verdict_of(run),
     )
 
 
-def render_annotations(runs: Sequence[Mapping[str, Any]]) -> str:
+def render_annotations(runs: Sequence[Mapping[str, Any]], store: Path) -> str:
     """Return a line for each run that did not pass, as an annotation for GitHub Actions."""
-    return "\n".join(_annotation(each) for each in runs if each["verdict"] in NOT_PASSED)
+    return "\n".join(
+        _annotation(each, card_of_listed(each, store)) for each in runs if each["verdict"] in NOT_PASSED
+    )
 
 
-def _annotation(run: Mapping[str, Any]) -> str:
+def _annotation(run: Mapping[str, Any], card: Card) -> str:
     level = "error" if run["verdict"] == "invalid" else "warning"
     heading = run.get("heading") or verdict_of(run)
     if run.get("is_known"):
         level = "notice"
         heading += " (a known finding)"
     title = _escaped(f"{run['system']}: {heading}", ",:")
+    steps = [f"Next: {': '.join(filter(None, step))}" for step in card.steps[:1]]
+    told = " ".join([card.headline, *card.lead[:1]])
     message = "%0A".join(
-        map(_escaped, [f"{run['path']}: {run['reason']}", *run.get("story", "").splitlines()])
+        map(_escaped, [f"{run['path']}: {told}", *steps, *run.get("story", "").splitlines()])
     )
     return f"::{level} title={title}::{message}"
 

@@ -11,9 +11,12 @@ from ..sql.scripts import as_text
 from ..sql.survey import POSSIBLE
 from ..sql.witnesses import read_witness
 from ..store.stored_verdict import word_of
+from .card.of_conclusion import card_of_conclusion
+from .card.parts import Card, rows_of
+from .card.text import as_text as card_as_text
+from .card.text import joined
 from .pages import render
 from .text import GAP, plural, terminal_width, wrap
-from .verdict import headline, joined
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -110,9 +113,9 @@ def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
         if verbose or (column.is_expected and witness.is_forbidden and name not in column.documented)
     ]
     rest = f"; it has {plural(len(every), 'script')}, as --verbose does" if len(shown) < len(every) else ""
+    card = _card_of(survey.verdict)
     ending = [
-        *headline(survey.verdict.stored, width),
-        *(line for each in survey.remarks for line in wrap(each, width, f"{GAP}remark: ", 2 * GAP)),
+        card_as_text(card._replace(rows=[*card.rows, *rows_of("note", survey.remarks)]), width=width),
         f"page:   {page}{rest}",
     ]
     return joined(
@@ -120,9 +123,15 @@ def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
     )
 
 
+def _card_of(verdict: Verdict) -> Card:
+    """Return the card of a verdict on a database. A pass goes on with what has held, which is no warning."""
+    card = card_of_conclusion(verdict.stored)
+    return card._replace(rows=[row._replace(label="also") for row in card.rows], steps=())
+
+
 def render_witness_run(verdict: Verdict, script: Script) -> str:
     """Return as text the SQL script of an anomaly that was replayed, followed by the replay's verdict."""
-    ending = [*headline(verdict.stored, terminal_width()), f"run:    {verdict.run}"]
+    ending = [card_as_text(_card_of(verdict)), f"run:    {verdict.run}"]
     return joined([[as_text(script)], ending])
 
 

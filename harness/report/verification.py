@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..store.directory import RunDirectory
+from .card.of_run import WORDS
+from .card.text import coloured, command_line, joined
 from .text import GAP, terminal_width, wrap
-from .verdict import WORDS, coloured, command_line, joined
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -7,10 +7,14 @@ import signal
 import threading
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from ..errors import ignoring_repeated_sigterm
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from ..spec.record import Outcome
 
 
 _taken_signals: list[int] = []
@@ -24,6 +28,13 @@ def noticing_interrupts() -> Callable[[], bool]:
     """
     before = len(_taken_signals)
     return lambda: len(_taken_signals) > before
+
+
+def with_its_signal(outcome: Outcome) -> Outcome:
+    """Return the outcome of a run, with the name of the signal that has interrupted it, if one has."""
+    if outcome.interrupted and _taken_signals and not outcome.lost:
+        return replace(outcome, signal=signal.Signals(_taken_signals[-1]).name)
+    return outcome
 
 
 @contextlib.contextmanager

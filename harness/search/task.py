@@ -53,7 +53,8 @@ SAMPLE = 16
 PROGRAM_REPEATS = 5
 """How many runs of lockstep programs the determinism check repeats."""
 
-IN_A_FURTHER_CASE = "That was in one of the extra cases which a search adds to this seed's main case."
+IN_A_FURTHER_CASE = "in an extra run"
+"""A search adds further cases to the main one of a seed."""
 
 
 @dataclass(frozen=True)
@@ -163,7 +164,7 @@ def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> Ru
         has_lost_a_node |= CrashStop.name in run.faults
         if run.excused_outage:
             seconds, sentence = run.excused_outage
-            outages.append((seconds, sentence if run is first else f"{sentence} {IN_A_FURTHER_CASE}"))
+            outages.append((seconds, sentence if run is first else f"{sentence}, {IN_A_FURTHER_CASE}"))
         if run.verdict == "invalid":
             if not all(map(marks.is_known, run.findings)):
                 return run
@@ -241,11 +242,11 @@ def summarise(
         run = replace(run, cleared_outage=assessment.cleared, recurrences=recurrences(resolved, case))
     elif run.verdict == "valid" and assessment.cleared:
         # It counts as lasting the whole run, so that a pass names it before one that a fault explains.
-        sentence = f"{assessment.cleared} A longer run with the same faults passed."
+        sentence = f"{assessment.cleared} A longer run with the same faults passed"
         run = replace(run, excused_outage=(decisive.outcome.ended / SECOND, sentence))
     elif run.verdict == "valid" and assessment.judgement is not None:
         outage = longest_outage(assessment.judgement.facts)
-        run = replace(run, excused_outage=(outage["seconds"], outage["sentence"]) if outage else None)
+        run = replace(run, excused_outage=(outage["seconds"], outage["brief"]) if outage else None)
     states = states_of(outcome) if has_telling_states(outcome) else ()
     run = replace(
         run,

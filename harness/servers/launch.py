@@ -227,6 +227,12 @@ def blaming(system: type[Servers], method: str) -> Iterator[None]:
 
 
 def blame(system: type[Servers], method: str, error: BaseException) -> str:
+    """Say which method of an adapter has raised an exception, and where."""
+    place = place_in_adapter(system, method, error)
+    return f"{system.__name__}.{method} ({place}) failed: {error_text(error).removesuffix('.')}."
+
+
+def place_in_adapter(system: type[Servers], method: str, error: BaseException) -> str:
     """Say where in an adapter an exception came from: the line that raised, or else that of the method."""
     code = getattr(getattr(system, method, None), "__code__", None)
     if code is None or code.co_filename == source_of(Servers):
@@ -235,8 +241,7 @@ def blame(system: type[Servers], method: str, error: BaseException) -> str:
     else:
         source = code.co_filename
         line = line_of(code.co_filename, error) or code.co_firstlineno
-    place = f"{source}, line {line}" if line else source
-    return f"{system.__name__}.{method} ({place}) failed: {error_text(error).removesuffix('.')}."
+    return f"{source}, line {line}" if line else source
 
 
 def error_text(error: BaseException, scrub: Callable[[object], str] = str) -> str:

@@ -13,12 +13,13 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import CheckResult, Valid, Violation, worst
 
+from .. import sanity_checks
 from ..judging.controls import needs_control
 from ..judging.judge_run import judge_run
 from ..judging.outage_context import has_outage, is_about_service
 from ..store.findings.fingerprint import NOTHING, Fingerprint, fingerprint
 from ..store.run_journals import OUTAGE_KINDS
-from ..verdict import SANITY_CHECK_CAUSES, Cause, SanityCheck, conclude, ordered_violations
+from ..verdict import Cause, SanityCheck, conclude, ordered_violations
 from .control_run import case_to_repeat, simulate_control
 from .longer_timeouts import CHECK_TIMEOUT, repeat_with_longer_timeouts
 
@@ -130,11 +131,12 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome, timeout: float = CHECK
     if repeat := repeat_with_longer_timeouts(outcome, resolved, judgement.checks, run.second_run):
         judgement = judge_run(replace(run, second_run=repeat.second_run), timeout=timeout)
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
-    # `SANITY_CHECK_CAUSES` lists the sanity checks that fail for other reasons than an outage.
     failed_sanity_checks = [
         sanity_check
         for sanity_check in judgement.gates
-        if not sanity_check.held and sanity_check.gate not in (*SANITY_CHECK_CAUSES, *POOLED_SANITY_CHECKS)
+        if not sanity_check.held
+        and sanity_checks.is_about_service(sanity_check.gate)
+        and sanity_check.gate not in POOLED_SANITY_CHECKS
     ]
     is_script = outcome.case.operations is not None
     return Assessment(

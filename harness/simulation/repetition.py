@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from splitbrain.histories import build_history
 
 from .. import __version__
+from ..backends.capabilities import OWN_CLIENT, can
 from ..errors import UsageError
 from ..faults.base import not_promised
 from ..faults.plan import validate_plan
@@ -209,5 +210,6 @@ def verdict_of(repetition: Repetition) -> Verdict:
             lines=outcome.lines,
             mishaps=outcome.mishaps,
             size=other_size(repetition.case, outcome.system),
+            knows_who_answered=not can(outcome.system, OWN_CLIENT),
         ),
     )

@@ -30,7 +30,7 @@ from ..judging.second_runs import SecondRun
 from ..runner.control_run import WHY_A_CONTROL
 from ..runner.prepare import Prepared, prepare_again
 from ..runner.run import begin_record, first_crash
-from ..runner.signals import interrupts
+from ..runner.signals import interrupts, with_its_signal
 from ..spec.reach import Reach
 from ..spec.record import RunRecord, finish
 from ..spec.resolve import resolve
@@ -195,7 +195,7 @@ def _keep(
         trace=None if outcome.trace is None else outcome.trace.digest(),
         divergence=None if divergence is None else divergence.sentence(),
     )
-    finish(directory, record, recorded)
+    finish(directory, record, with_its_signal(recorded))
     verdict = judge(directory)
     resolved = resolve(record.spec)
     second_run = SecondRun()

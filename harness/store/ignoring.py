@@ -22,6 +22,7 @@ OWN_ENTRIES = (
     "index.sqlite*",
     "explored.jsonl",
     "conclusions.jsonl",
+    "searches.jsonl",
     "pruned.jsonl",
     "lineage.json",
 )

@@ -18,6 +18,7 @@ from splitbrain.checkers.result import Offer, Valid, Violation
 from ..errors import WORD_OF_CODE, CommandError, exit_code_of, kind_of_error
 from ..migrations.verdicts import old_caveats
 from ..remarks import REMARK_KINDS
+from ..steps import Step
 from ..support.documents import Document
 from .evidence import CitedNote, ShownOperation, StoredViolation
 
@@ -45,6 +46,8 @@ class Conclusion(Document, frozen=True, kw_only=True):
     reason: str = ""
     requirements: tuple[Bound, ...] = ()
     offers: tuple[Offer, ...] = ()
+    steps: tuple[Step, ...] = ()
+    """What to do about the `reason` of an unknown verdict, unless its checks say that."""
 
 
 def exit_code(verdict: Conclusion) -> int:
@@ -69,6 +72,8 @@ class StoredCheck(Document, frozen=True, kw_only=True):
     seconds: float = 0.0
     certificate: str | None = None
     cause: str = ""
+    headline: str = ""
+    steps: tuple[Step, ...] = ()
 
 
 class StoredSanityCheck(Document, frozen=True, kw_only=True):
@@ -84,6 +89,8 @@ class StoredFault(Document, frozen=True, kw_only=True):
 
     id: str | None = None
     fault: str = ""
+    name: str = ""
+    """The `name` of a user's fault, which `fault` gives as a reference to its file."""
     nodes: tuple[str, ...] = ()
     down: tuple[str, ...] = ()
     effect: str = ""
@@ -98,6 +105,16 @@ class StoredFault(Document, frozen=True, kw_only=True):
     """Whether this is a single nemesis operation, of which it is not known what it began or ended."""
     met_operations: bool = True
     """False for a fault of a file that was over before the first operation, or began after the last."""
+
+    @property
+    def title(self) -> str:
+        """What reports call its kind."""
+        return self.name or self.fault
+
+    @property
+    def stopped(self) -> tuple[str, ...]:
+        """The nodes that did not run. `down` also has those that only had a slow disk."""
+        return () if self.fault == "slow-disk" else self.down
 
 
 class LateMessage(Document, frozen=True, kw_only=True):
@@ -141,6 +158,15 @@ class ExcusedOutage(Document, frozen=True, kw_only=True):
 
     seconds: float
     sentence: str
+    brief: str = ""
+    """The same in a few words, such as "8.9 s during a kill; allowed, as too few nodes were up"."""
+
+
+class CommonestError(Document, frozen=True, kw_only=True):
+    """The error that the clients got most often."""
+
+    text: str
+    times: int
 
 
 class Context(Document, frozen=True, kw_only=True):
@@ -156,6 +182,9 @@ class Context(Document, frozen=True, kw_only=True):
     """The plan and the record of the trial that had a fault, if the run is from a sweep."""
     outage: UnprovedOutage | None = None
     excused: ExcusedOutage | None = None
+    commonest_error: CommonestError | None = None
+    knows_who_answered: bool = False
+    """Whether an operation's `node` is known to have answered it. Otherwise it was only sent there."""
     busy: object = None
     """How the test machine was overloaded, if it was."""
     size: str = ""
@@ -302,7 +331,7 @@ class StoredVerdict(ReportedVerdict, frozen=True, kw_only=True):
     sensitivity: Sensitivity | None = None
     coverage: RunCoverage = RunCoverage()
     remarks: tuple[str, ...] = ()
-    # The next three are indices into `remarks`. An aside may explain an unknown verdict, a caveat says what
+    # The next three are indices into `remarks`. An aside is a detail for `--verbose`, a caveat says what
     # was not tested, and an alarm tells of what may be a bug.
     asides: tuple[int, ...] = ()
     caveats: tuple[int, ...] | None = None

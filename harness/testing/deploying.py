@@ -20,7 +20,8 @@ from ..execute import execute_run
 from ..plugins import registry
 from ..plugins.allowed_code import allowing
 from ..plugins.source_files import package_of
-from ..report.verdict import render_verdict
+from ..report.card.of_run import card_of
+from ..report.card.text import as_text
 from ..runner.prepare import prepare
 from ..runner.signals import passing_interrupts_on
 from ..servers.endpoints import secrets_forgotten
@@ -116,4 +117,4 @@ def in_words(verdict: Verdict, record: RunRecord) -> str:
     """
     classes = (Path(file.original) for file in record.code if not file.program)
     roots = dict.fromkeys(str(package_of(file)[0]) for file in classes)
-    return render_verdict(verdict.stored, width=WIDTH, colour=False, options=allowing(roots))
+    return as_text(card_of(verdict.stored, allowing=allowing(roots)), width=WIDTH, colour=False)

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ..errors import UsageError
 from ..picklable import PicklableError
+from ..report.card.of_conclusion import card_of_conclusion
+from ..report.card.text import as_text
+from ..store.stored_verdict import Conclusion
 from ..support.terminal import plain
 
 if TYPE_CHECKING:
@@ -14,6 +18,10 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult
 
     from ..simulation.determinism import Divergence
+    from ..steps import Step
+
+UNBROKEN = 1_000
+"""A width at which no sentence is broken, so that `pytest.raises` can match it."""
 
 
 class SimulationFailure(PicklableError, AssertionError):  # noqa: N818  tests have failures, not errors
@@ -88,3 +96,9 @@ class IdleStep(Inconclusive, UserWarning):
     It is raised as an error if a fault never came, or if the only faults were rules that met no message.
     To fail the other tests too, run pytest with `-W error::splitbrain.testing.IdleStep`.
     """
+
+
+def inconclusive(reason: str, step: Step) -> Inconclusive:
+    """Return the failure of a test that proves nothing, with the text of an UNKNOWN verdict."""
+    card = card_of_conclusion(Conclusion(reason=reason, steps=(replace(step, options=()),)))
+    return Inconclusive(as_text(card, width=UNBROKEN, colour=False))

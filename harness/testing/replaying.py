@@ -12,6 +12,10 @@ from ..commands.replayed import ReplayedFile, ReplayOptions
 from ..errors import UsageError
 from ..plugins import registry
 from ..plugins.allowed_code import trust_own_run
+from ..report.card.of_run import card_of
+from ..report.card.of_shrinking import card_of_story
+from ..report.card.parts import Row, rows_of
+from ..report.card.text import as_text
 from ..report.source_lines import story_of_run
 from ..search.diagnosis.cause.locate import trace_lines
 from ..search.replay.paths import what_to_replay
@@ -24,7 +28,7 @@ from ..store.recognise import is_sql_witness
 from ..support.child_process import call_pinned
 from ..support.durations import as_seconds
 from ..support.hash_seed import hash_seed_of, is_pinned
-from .failures import Inconclusive, ViolationFound
+from .failures import UNBROKEN, Inconclusive, ViolationFound
 from .simulating import names_in, subject_of
 
 if TYPE_CHECKING:
@@ -119,16 +123,19 @@ def replay(
     verdict = repeated.verdict
     assessment = again.assessment
     if story is not None:
-        remarks = "".join(f"\n{remark}" for remark in (*verdict.remarks, *which))
+        found = Row("found", f"{', '.join(assessment.kinds)} in the replay of {path}")
+        card = card_of_story(verdict.stored.title, story.brief)
+        card = card._replace(rows=[found, *rows_of("note", [*verdict.remarks, *which])])
         raise ViolationFound(
-            f"{', '.join(assessment.kinds)} in the replay of {path}\n\n{story.brief}\n{remarks}",
+            as_text(card, width=UNBROKEN, colour=False),
             kinds=assessment.kinds,
             seed=None,
             narrative=story.text,
             path=path,
         )
     if verdict.valid is not True:
-        raise Inconclusive(f"The replay of {path} proves nothing. {verdict.reason}")
+        card = card_of(verdict.stored, system=again.case.system)._replace(places=[Row("replay", str(path))])
+        raise Inconclusive(as_text(card, width=UNBROKEN, colour=False))
     return Replayed(again.same, (*again.remarks, *filter(None, [regression.sentence])))
 
 

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import inspect
 import re
-import shlex
 import sys
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -27,11 +26,14 @@ from splitbrain.systems.system import System, system_of
 from ..backends.sim.watchdog import StuckError
 from ..errors import HarnessError, UsageError
 from ..plugins import registry
-from ..report.explore import extent_in_words
+from ..report.card.of_search import extent_in_words
+from ..report.card.of_shrinking import card_of_story
+from ..report.card.parts import NextStep, Row, command
+from ..report.card.text import as_text
 from ..report.run_page import write_report
 from ..report.simulated_failure import write_failure
 from ..report.stored_story import read_story
-from ..report.text import plural
+from ..report.text import DEFAULT_WIDTH, plural
 from ..search.explore import explore, search_task
 from ..search.generate.space import Limits
 from ..search.shrink.shrinker import shrink
@@ -46,7 +48,7 @@ from ..support.child_process import call_pinned
 from ..support.durations import as_seconds
 from ..support.hash_seed import hash_seed_of, is_pinned
 from ..support.typed_json import to_json
-from .failures import Inconclusive, NotDeterministic, ViolationFound
+from .failures import NotDeterministic, ViolationFound, inconclusive
 from .real.patches import noting_state
 from .session_defaults import chosen_folder, failure_folder, first_seed
 
@@ -61,6 +63,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+KEEP_AS_A_TEST = (
+    "to keep it as a test, commit the replay file, and call splitbrain.testing.replay with its path"
+)
 SEEDS = 100
 SHRINK_SECONDS = 5.0
 """The default time for shrinking a failure. It is processor time, so that a busy machine gets as far."""
@@ -85,7 +90,7 @@ class Simulation:
     extent: Mapping[str, Any] = field(default_factory=dict)
 
     def __str__(self) -> str:
-        looked = f": {extent_in_words(self.extent)}" if self.extent else "."
+        looked = f". {extent_in_words(self.extent)}" if self.extent else "."
         return f"No violation in {plural(self.runs, 'run')}{looked}"
 
 
@@ -194,11 +199,13 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
         raise found(case, seed=seed, kind=kind, directory=failure_folder(directory))
     if search.stuck:
         raise StuckError(search.stuck)
-    for doubt in (doubt.sentence for doubt in conclude_search(search, may_be_short=True).doubts):
-        if search.unrepeated:
-            divergence = repeats(search.task, min(search.unrepeated), ())
-            raise NotDeterministic(f"{doubt}\n{divergence.sentence()}" if divergence else doubt, divergence)
-        raise Inconclusive(doubt)
+    summary = conclude_search(search, may_be_short=True)
+    if summary.doubts and search.unrepeated:
+        divergence = repeats(search.task, min(search.unrepeated), ())
+        doubt = summary.reason
+        raise NotDeterministic(f"{doubt}\n{divergence.sentence()}" if divergence else doubt, divergence)
+    if summary.doubts:
+        raise inconclusive(summary.reason, summary.doubts[0].step)
     extent = to_json(search.extent.reached(space.described))
     return Simulation(
         search.runs, search.virtual / 1e9, search.steps, search.outcomes, search.milestones, extent
@@ -237,13 +244,14 @@ def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationF
     story = read_story(path)
     assert story is not None
     page, _ = write_report(RunDirectory(path.with_suffix(RUN_SUFFIX)))
-    text = (
-        f"{', '.join(kinds)} with seed {seed}\n\n{story.brief}\n\n"
-        f"replay file: {path}\ndiagram:     {diagram}\nwhole story: {path.with_suffix('.txt')}\n"
-        f"run folder:  {path.with_suffix(RUN_SUFFIX)}\npage:        {page}\n"
-        f"repeat:      {shlex.join(['splitbrain', 'replay', str(path)])}\n"
-        "To keep it as a test: commit the replay file, and call splitbrain.testing.replay with its path."
+    run = path.with_suffix(RUN_SUFFIX)
+    places = {"replay": path, "diagram": diagram, "story": path.with_suffix(".txt"), "run": run, "page": page}
+    card = card_of_story(RunDirectory(run).read_verdict().title, story.brief)._replace(
+        rows=[Row("found", f"{', '.join(kinds)} with seed {seed}")],
+        places=[Row(label, str(place)) for label, place in places.items()],
+        steps=[NextStep(command=command("replay", path)), NextStep(KEEP_AS_A_TEST)],
     )
+    text = as_text(card, width=DEFAULT_WIDTH, colour=False)
     return ViolationFound(text, kinds=kinds, seed=seed, narrative=narrative, path=path)
 
 

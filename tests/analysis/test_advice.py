@@ -50,7 +50,7 @@ def test_a_field_that_tells_how_writes_ended_tells_it_of_reads_too(check):
 def test_a_question_offers_the_true_answer(check):
     log = "client,op,value,start,end,status\n0,write,1,1,2,written\n0,write,2,3,4,written\n1,read,1,5,6,ok\n"
     code, said = check(log, name="log.csv")
-    advice = re.search(r"succeeded, use (\S+ \S+) ", said)[1]
+    advice = re.search(r"succeeded splitbrain check \S+ (\S+ \S+)", said)[1]
     assert (code, check(log, options=advice, name="log.csv")[0]) == (2, 1)
 
 
@@ -119,7 +119,7 @@ def test_a_refusal_in_unknown_words_gets_the_right_verdict_or_a_question_with_th
     log = whole(*({"op": op, "key": "a", "value": value, field: word} for op, value, word in calls))
     code, said = check(log)
     if code == 2:
-        code, said = check(log, options=re.search(r"use (--rename \S+=fail)", said)[1])
+        code, said = check(log, options=re.search(r" (--rename \S+=fail)", said)[1])
     assert code == is_applied, said
 
 
@@ -139,7 +139,7 @@ def test_a_write_that_was_probably_refused_and_is_read_gets_a_question(check, fi
         return whole(*({"op": op, "value": value, field: word} for op, value, word in calls))
 
     code, said = check(log(2))
-    answers = re.findall(r"use (--rename .*?=\w+'?) ", said)
+    answers = re.findall(r"splitbrain check \S+ (--rename .*?=\w+'?)(?: |$)", said)
     assert [check(log(1))[0], code, *(check(log(2), options=each)[0] for each in answers)] == [0, 2, 1, 0]
 
 

@@ -81,10 +81,10 @@ def test_the_native_format_is_asked_only_about_errors_that_come_before_a_request
     assert splitbrain.check(events(*((*call, {"status": code}) for *call, code in calls))).valid == valid
 
 
-def test_the_options_of_each_answer_stand_on_a_line_of_their_own(tmp_path, capsys):
+def test_the_command_for_each_answer_stands_on_a_line_of_their_own(tmp_path, capsys):
     assert main(["check", saved(tmp_path, with_field(UNEXPLAINED["flag"], valid=True))]) == 2
     lines = [line.strip() for line in capsys.readouterr().out.splitlines()]
-    assert "--ignore zork" in lines
+    assert re.fullmatch(r"splitbrain check \S+ --ignore zork", lines[-1])
     assert not any("use --" in line for line in lines)
 
 

@@ -50,7 +50,7 @@ def test_explain_takes_the_options_that_decide(history, capsys):
     path = str(history(("read", 3)))
     assert main(["explain", path, "--initial", "3"]) == 0
     assert main(["explain", path, "--initial", "4", "--model", "register"]) == 1
-    assert "the model register" in " ".join(capsys.readouterr().out.split())
+    assert "model register" in " ".join(capsys.readouterr().out.split())
 
 
 def test_check_and_explain_write_page_graph_and_certificate(history, tmp_path):
@@ -164,7 +164,7 @@ def test_explain_names_the_element_that_a_set_lost(lossy, tmp_path, capsys):
     assert len(json.loads(proof.read_text())["operations"]) == 2
     assert main(["verify", str(proof), str(lossy)]) == 0
     assert main(["explain", str(lossy), "--model", "set-full"]) == 1
-    assert "the model set-full" in " ".join(capsys.readouterr().out.split())
+    assert "model set-full" in " ".join(capsys.readouterr().out.split())
 
 
 def test_of_an_invalid_history_no_sensitivity_is_asked(history, capsys):

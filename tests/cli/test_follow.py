@@ -46,7 +46,7 @@ def test_a_short_file_that_grows_no_more_is_judged_without_a_model(tmp_path):
 @pytest.mark.parametrize(
     ("text", "code", "words"),
     [
-        (lines(("write", 1, 1), ("read", None, 1)), 0, "2 completed operations have a linearization"),
+        (lines(("write", 1, 1), ("read", None, 1)), 0, "The history is linearizable"),
         ("", 2, "nothing was tested"),
         ('{"process": 0}\n', 64, "line 1: needs"),
         (lines(("write", 1, 1)) + "oops\n", 64, "line 3: is not JSON"),

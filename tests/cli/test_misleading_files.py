@@ -137,7 +137,7 @@ def test_a_folder_with_a_log_for_each_client_is_one_history(tmp_path, capsys):
         text = "".join(json.dumps(line) + "\n" for line in timed)
         (tmp_path / f"client-{9 - process}.jsonl").write_text(text)
     assert main(["check", str(tmp_path)]) == 0
-    assert "2 completed operations" in capsys.readouterr().out
+    assert "operations  2 in" in capsys.readouterr().out
     (tmp_path / "another.jsonl").write_text("")
     main(["check", str(tmp_path)])
     assert "3 files" in capsys.readouterr().out

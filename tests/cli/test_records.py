@@ -84,7 +84,7 @@ def test_a_history_that_was_cut_at_the_end_of_a_line_is_inconclusive_and_named(s
     shorten(healthy / "history.jsonl", share)
     code, verdict = judged(healthy)
     assert code == 2
-    assert "files-complete" in verdict["reason"]
+    assert verdict["reason"].startswith("history.jsonl has ")
     assert named(verdict)[0].startswith("history.jsonl has ")
 
 

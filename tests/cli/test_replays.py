@@ -66,7 +66,7 @@ def test_the_fixed_system_passes_with_exit_code_0_and_is_told_apart(splitbrain, 
     assert "VALID" in ended.out
     assert "trace:  differs from the recorded one" in ended.out
     assert "recorded with other seeded bugs" in ended.out
-    assert f"repeat: splitbrain replay {replay_file} --without-bug ack-before-sync\n" in ended.out
+    assert f" splitbrain replay {replay_file} --without-bug ack-before-sync\n" in ended.out
 
 
 @pytest.mark.slow

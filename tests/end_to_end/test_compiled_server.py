@@ -109,7 +109,7 @@ def test_nights_say_new_still_failing_and_gone_and_a_commit_closes_the_finding(t
     service.commit()
     first = service.run("schedule")
     findings = re.findall(r"^ +(shelf-\S+)  new$", first.log, re.MULTILINE)
-    assert (first.is_green, bool(findings), "This plan causes the violation" in first.log) == (
+    assert (first.is_green, bool(findings), "  fails  " in first.log) == (
         False,
         True,
         True,

@@ -258,7 +258,7 @@ def test_the_job_of_a_system_has_fixed_seeds_on_a_push_and_remembers_at_night(pr
     service.commit()
     jobs = [service.run(event) for event in ("push", "schedule", "schedule", "push")]
     assert [job.is_green for job in jobs] == [False] * 4
-    assert [re.search(r"The search made .*? \(seeds? (\d+)", job.log)[1] for job in jobs] == [
+    assert [re.search(r"runs +seeds? (\d+)", job.log)[1] for job in jobs] == [
         "0",
         "2000000",
         "3000000",

@@ -90,7 +90,7 @@ def under_pytest(desk, _system, _request):
     (desk.folder / "test_mine.py").write_text(TEST)
     done = desk.shell("pytest -q -p no:cacheprovider --splitbrain-replays failures test_mine.py")
     assert done.returncode == 1, done.stdout
-    return done.stdout, Path(re.search(r"run folder: +(\S+)", done.stdout)[1])
+    return done.stdout, Path(re.search(r"run(?: folder)?: +(\S+)", done.stdout)[1])
 
 
 def shrink(desk, system, request):

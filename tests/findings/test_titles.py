@@ -111,7 +111,7 @@ def test_a_crash_does_not_hide_lost_data():
     assert title_of_run(violations_of(violations)) == "Crash in append; lost write"
     verdict = {"valid": False, "run": "r", "reason": "n1 exited.", "violations": violations}
     assert render_verdict(typed(StoredVerdict, verdict), colour=False).startswith(
-        "INVALID  n1 exited. This run's findings: Crash in append; lost write."
+        "INVALID  Crash in append; lost write."
     )
 
 

@@ -14,7 +14,7 @@ from splitbrain.histories import build_history
 from splitbrain.judging.remarks.disk_faults import last_strike, remarks_on_strikes
 from splitbrain.judging.signatures import first_in_time
 from splitbrain.main import main
-from splitbrain.report.real_search import render_shrunk
+from splitbrain.report.card.of_shrinking import card_of_shrunk_plan
 from splitbrain.search.real.results import Shrunk
 from splitbrain.search.shrink.files import harmful_files
 from splitbrain.store.findings import catalog
@@ -71,8 +71,8 @@ def test_a_shrink_of_power_cuts_says_if_it_found_no_file(on_ext4, files, is_open
     size = {"faults": 1, "seconds": 3}
     plan = {"kind": "LIN", "faults": [], "before": size, "after": size, "reduced": False, "complete": False}
     runs = {"runs": 3, "repeated": True, "original": (3, 3), "failed": 3, "of": 3}
-    text = render_shrunk(typed(Shrunk, {**plan, **runs, "on_ext4": on_ext4, "harmful_files": files}))
-    assert ("No file's lost data was shown" in text) is is_open
+    card = card_of_shrunk_plan(typed(Shrunk, {**plan, **runs, "on_ext4": on_ext4, "harmful_files": files}))
+    assert any("No file's lost data was shown" in text for text in card.texts("disk")) is is_open
 
 
 def test_the_first_violation_in_time_leads_and_each_distinct_one_is_a_finding():

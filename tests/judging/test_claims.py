@@ -160,9 +160,10 @@ def test_requests_that_died_with_their_node_prove_no_stall_of_the_others(tmp_pat
 
 def test_the_outage_of_an_extra_case_counts_for_its_seed():
     usual = RunResult(system="raft", started="", seed=2, verdict="valid")
-    extra = replace(usual, extra_case=0, excused_outage=(4.0, "It was long."))
+    extra = replace(usual, extra_case=0, excused_outage=(4.0, "4 s without service"))
     assert worst_of(extra, [usual], NO_MARKS).excused_outage == extra.excused_outage
-    assert worst_of(usual, [extra], NO_MARKS).excused_outage == (4.0, f"It was long. {IN_A_FURTHER_CASE}")
+    _, told = worst_of(usual, [extra], NO_MARKS).excused_outage
+    assert told == f"4 s without service, {IN_A_FURTHER_CASE}"
 
 
 def test_a_node_that_stayed_dead_in_an_extra_case_counts_as_a_fault_of_its_seed():

@@ -16,11 +16,11 @@ from splitbrain.judging.rules.keys import final_reads_answered
 from splitbrain.judging.soundness import sanity_checks_of_run
 from splitbrain.maelstrom.measurements import replies
 from splitbrain.maelstrom.workloads import Echo
+from splitbrain.sanity_checks import SANITY_CHECKS
 from splitbrain.spec.record import Outcome, RunRecord, damage, describe
 from splitbrain.store.directory import RunDirectory
 from splitbrain.sweep.trials.log import TrialLog, TrialRecord, write_trials
 from splitbrain.sweep.trials.verdict import gates_for_trials
-from splitbrain.verdict import SANITY_CHECKS
 from tests.judging import stories
 from tests.judging.test_sanity_checks import NOTES, gates, operations, record, silent_between
 from tests.simulation.failing_cases import spec
@@ -231,7 +231,9 @@ def one_digit_is_edited(folder):
 
 
 def test_each_sentence_of_the_catalog_has_examples():
-    assert {(name, sentence) for name, sentence, _ in EXAMPLES.values()} == set(SANITY_CHECKS.items())
+    assert {(name, sentence) for name, sentence, _ in EXAMPLES.values()} == {
+        (name, demand.condition) for name, demand in SANITY_CHECKS.items()
+    }
 
 
 @pytest.mark.parametrize("title", EXAMPLES)

@@ -19,9 +19,10 @@ from splitbrain.judging.remarks.not_tested import (
 from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.sanity_checks import sanity_checks
 from splitbrain.plugins import registry
-from splitbrain.report.tested import exposure_in_words, not_tested_in_words
+from splitbrain.report.card.tested import late_writes, not_tested_details, not_tested_rows
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.servers.idle.remarks import remarks_on_idle_time
+from splitbrain.store.stored_verdict import Exposure
 from splitbrain.systems.properties import NodeNote
 from splitbrain.systems.system import Leader, NotePattern
 from tests.judging.stories import Store, asked, ending, facts, fault, node, ns
@@ -40,9 +41,13 @@ def test_a_pass_names_the_faults_roles_and_values_that_it_left_out():
     spec = prepare(RunOptions("kv", workload_options=("takes=int64,empty",))).spec
     coverage = coverage_of_faults(facts(SERVED, changed=[node("w1")]), unsent_values(spec))
     assert coverage["hit"] == {"kill": ["n"]}
-    assert not_tested_in_words(coverage["not_tested"]) == (
-        "Not tested: the faults crash-stop and wiped-disk; kill of a node with the role w; unusual values, "
-        "such as negative and unicode (to send them, list them in your system's `takes` setting)."
+    (row,) = not_tested_rows(coverage["not_tested"])
+    assert row.text.split("; ") == ["crash-stop, wiped-disk", "kill of a w", "odd values"]
+    (detail,) = not_tested_details(coverage["not_tested"])
+    assert ("negative" in detail.text, "int64" in detail.text, "`takes`" in detail.text) == (
+        True,
+        False,
+        True,
     )
 
 
@@ -52,7 +57,7 @@ def test_takes_is_advised_only_to_those_who_can_change_it():
 
     for system in (registry.find("systems", "kv").value, Loaded):
         not_tested = coverage_of_faults(facts(SERVED, system=system), ["long"])["not_tested"]
-        assert not_tested_in_words(not_tested).endswith("such as long.")
+        assert [row.text for row in not_tested_details(not_tested)] == ["values of the kinds long"]
 
 
 @pytest.mark.parametrize(("endpoints", "is_advised"), [({}, True), ({"n1": "redis://127.0.0.1"}, False)])
@@ -70,7 +75,7 @@ def test_skip_idle_is_not_advised_for_a_system_that_is_already_running(endpoints
 def test_a_rate_of_which_no_second_reached_half_gets_a_remark(rate, is_told):
     spec = prepare(RunOptions("kv", rate=rate)).spec
     remarks = remarks_on_rate(facts(SERVED), spec)
-    assert ["no second had more than 12" in remark for remark in remarks] == [True] * is_told
+    assert ["At most 12 " in remark for remark in remarks] == [True] * is_told
 
 
 @pytest.mark.costly
@@ -79,12 +84,12 @@ def test_a_run_that_passes_says_that_it_missed_its_rate(tmp_path):
         "kv", on="sim", faults="none", time_limit=1.5, rate=50_000, concurrency=2, seed=1, store=tmp_path
     )
     assert verdict.valid is True
-    assert "The rate was set to 50,000 operations a second" in str(verdict)
+    assert any("50,000" in remark for remark in verdict.remarks)
 
 
 def test_nothing_is_said_if_nothing_was_left_out():
     story = facts(SERVED, faults=[fault(), fault(7, 8, name="wiped-disk"), fault(9, 10, name="crash-stop")])
-    assert not not_tested_in_words(coverage_of_faults(story, ())["not_tested"])
+    assert not not_tested_rows(coverage_of_faults(story, ())["not_tested"])
 
 
 def test_a_fault_without_an_effect_has_tested_nothing():
@@ -93,22 +98,11 @@ def test_a_fault_without_an_effect_has_tested_nothing():
     assert exposure(story)["met_a_fault"] == 0
 
 
-@pytest.mark.parametrize(
-    ("began", "said"),
-    [
-        (
-            1,
-            (
-                "4 operations ran during a fault. Only 4 of 42 acknowledged writes came before the last "
-                "fault ended, so the run does not show that the others would survive a fault."
-            ),
-        ),
-        (19, "4 operations ran during a fault."),
-    ],
-)
-def test_a_pass_says_how_much_met_a_fault(began, said):
+@pytest.mark.parametrize(("began", "warnings"), [(1, 1), (19, 0)])
+def test_a_pass_warns_if_few_writes_came_before_a_fault(began, warnings):
     story = facts(asked("n1", 0, 21), faults=[fault(began + 0.1, began + 0.9)])
-    assert exposure_in_words(exposure(story)) == said
+    counts = Exposure(**exposure(story))
+    assert (counts.met_a_fault, counts.writes, len(late_writes(counts))) == (4, 42, warnings)
 
 
 @pytest.mark.parametrize(("leaders", "changes"), [("n1", 0), ("n1 n1 n1", 0), ("n1 n2 n2 n1", 2)])

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from splitbrain.commands.explore_options import ExploreOptions
 from splitbrain.commands.explore_real import budget_of
 from splitbrain.faults.kinds.partition import Partition
-from splitbrain.report.real_search import render_search
+from splitbrain.report.card.of_real_search import card_of_real_search
 from splitbrain.search.real.budget import Budget
 from splitbrain.search.real.essentials import NO_VARIATIONS
 from splitbrain.search.real.follow_up import PlannedRun
@@ -139,10 +139,14 @@ def test_an_outage_on_a_busy_machine_is_proved_beside_a_run_without_faults(space
     assert ends(searched(space, World("hangs", gateways=1, is_busy=True))[0]) == (False, [("violation", 2)])
 
 
+def warnings_of(verdict):
+    return card_of_real_search(typed(RealVerdict, verdict)).texts("warning")
+
+
 def test_an_outage_that_the_machine_caused_is_cleared_and_the_pass_tells_of_it(space):
     verdict, _, _ = searched(space, World(overload=(6, 20), budget=Budget(runs=2, jobs=1)))
     assert ends(verdict) == (True, [("cleared", 1)])
-    assert "1 run had an outage, but passed" in render_search(typed(RealVerdict, verdict))
+    assert any("1 run had an outage" in text for text in warnings_of(verdict))
     assert "That is a short search. For 30 runs" in verdict["reason"]
 
 
@@ -157,7 +161,10 @@ def test_only_runs_on_a_calm_machine_count_towards_another_cluster(space, monkey
 def test_a_search_that_ends_with_a_suspicion_says_how_to_settle_it(space):
     verdict, _, _ = searched(space, World("hangs", gateways=1, is_busy=True, budget=Budget(runs=1, jobs=1)))
     assert ends(verdict) == ("unknown", [("open", 0)])
-    assert "settle: splitbrain run " in render_search(typed(RealVerdict, verdict))
+    assert (
+        card_of_real_search(typed(RealVerdict, verdict)).steps[0].command
+        == verdict["suspicions"][0]["settle"]
+    )
 
 
 @pytest.mark.slow
@@ -177,4 +184,4 @@ def test_an_error_of_ours_does_not_cost_a_search_its_findings(space, monkeypatch
     monkeypatch.setattr(RandomCases, method, broken)
     verdict, _, _ = searched(space, World("segfaults", budget=Budget(runs=3, jobs=1)), keep_going=True)
     assert (verdict["valid"], verdict["runs"]) == (False, runs)
-    assert "IndexError" in render_search(typed(RealVerdict, verdict))
+    assert any("IndexError" in text for text in warnings_of(verdict))

@@ -3,7 +3,6 @@
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.judging.remarks.scenes import faults_that_never_met, scenes_not_played
 from splitbrain.judging.rules.sanity_checks import sanity_checks
-from splitbrain.report.tested import not_tested_in_words
 from tests.judging.stories import asked, facts, fault
 
 KILL, CUT = fault(2, 6), fault(5, 8, name="partition")
@@ -26,9 +25,7 @@ def test_scenes_that_did_not_fit_or_were_pushed_out_are_named_with_a_time_for_al
     plan = Plan(1, 9.0, faults=entries, paced=True, limit=9.0, unplayed={"contest": 3.0})
     played = facts(faults=[KILL], scenes={entry.id: entry.scene for entry in entries})
     # The run's 9 s, the 8 s of the two scenes, and for each the 4 s that the first scene has waited.
-    assert not_tested_in_words(scenes_not_played(played, plan)) == (
-        'Not tested: the scenes "chase" and "contest", for which --time-limit 30 would do.'
-    )
+    assert scenes_not_played(played, plan) == {"scenes": ["chase", "contest"], "time_limit": 30}
 
 
 def test_a_drawn_trigger_that_never_fired_is_a_gap_if_its_kind_of_fault_was_tested():
@@ -41,4 +38,4 @@ def test_a_drawn_trigger_that_never_fired_is_a_gap_if_its_kind_of_fault_was_test
     assert not holds([CUT, NEVER], drawn)
     assert not holds([KILL, NEVER], {})
     gaps = scenes_not_played(facts(faults=[KILL, NEVER], scenes=drawn), Plan(1, 9.0))
-    assert not_tested_in_words(gaps) == 'Not tested: a fault of the scene "contest", whose moment never came.'
+    assert gaps == {"triggers": ["contest"]}

@@ -142,11 +142,6 @@ def _kill_group(leader):
 
 
 def first_sentence(output):
-    """Return the first sentence of the verdict, or "" if there is none.
-
-    A search opens by counting its runs, so the sentence after that one is returned too.
-    """
+    """Return the first sentence of the verdict, or "" if there is none."""
     opening = OPENING.search(output)
-    sentences = re.split(r"(?<=\.) ", " ".join(opening[1].split())) if opening else [""]
-    counts_runs = re.match(r"[\d,]+ of [\d,]+ runs? violated", sentences[0])
-    return " ".join(sentences[: 2 if counts_runs else 1])
+    return re.split(r"(?<=\.) ", " ".join(opening[1].split()))[0] if opening else ""

@@ -60,9 +60,9 @@ def test_the_summary_names_what_got_worse_and_compares_the_time_of_passes():
     assert "1.50 times (15 s against 10 s)" in summary
 
 
-def test_the_first_sentence_of_a_search_includes_its_violation():
-    output = "INVALID  1 of 3 runs violated a property: lost.\n  Lost write: 5 is\n  gone. More.\n"
-    assert first_sentence(output) == "1 of 3 runs violated a property: lost. Lost write: 5 is gone."
+def test_the_first_sentence_is_the_headline_however_it_is_wrapped():
+    output = "INVALID  Lost write: 5 is\n         gone.\n  found:  In 1 of 3 runs.\n"
+    assert first_sentence(output) == "Lost write: 5 is gone."
 
 
 def test_a_command_gives_its_verdict_sentence_and_time(mine, tmp_path):

@@ -58,10 +58,13 @@ def stored_verdict(ended):
 @pytest.mark.timeout(MAX_SECONDS)
 @pytest.mark.parametrize("row", list(cases()))
 def test_a_program_gets_its_right_verdict(row, tmp_path, conclusive):
-    result, output, _ = conclusive(
+    result, output, folder = conclusive(
         lambda: run(row, Path(sys.executable).parent, tmp_path),
         lambda ended: stored_verdict(ended) if row.is_real else {},
     )
     KeptResults(name_of_work_tree()).keep(row, result)
     assert result.verdict == row.verdict, f"$ {row.command}\n{output}"
-    assert row.says in " ".join(output.split()), f"$ {row.command}\n{output}"
+    # A verdict shows only its most basic cause at length. The others are in the file.
+    stored = stored_verdict((result, output, folder))
+    told = [output, *(check["reason"] for check in stored.get("checks", ())), *stored.get("remarks", ())]
+    assert row.says in " ".join(" ".join(told).split()), f"$ {row.command}\n{output}"

@@ -68,7 +68,7 @@ def test_a_failure_is_gone_only_with_runs_that_reached_its_scenario(name):
 def test_a_failure_that_is_gone_shows_the_checks_of_a_run_that_passed(name, is_decided):
     verdict = retest(read_replay(REPLAYS / f"{name}.json"), bugs=(), seconds=PATIENT).verdict
     told = " ".join(render_verdict(verdict.stored).split())
-    assert "No node crashed by itself" in told
+    assert told.startswith("VALID The failure is gone")
     assert ("nothing was tested" in told, "runs were too small" in told) == (not is_decided,) * 2
 
 

@@ -104,6 +104,7 @@ def invalid(stale_read, two_leaders):
             "functions": {"read": {"ok": 100, "fail": 0, "info": 1}},
         },
         "context": {
+            "knows_who_answered": True,
             "faults": [
                 {"fault": name, "nodes": ["n1"], "effect": effect, "began": began, "ended": ended}
                 for name, effect, began, ended in (

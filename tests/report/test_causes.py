@@ -62,7 +62,9 @@ def store(folder, grudge=ISOLATED):
 @pytest.mark.parametrize("grudge", [ISOLATED, '"Cut off {:n3 #{:n1 :n2}, :n1 #{:n3}, :n2 #{:n3}}"'])
 def test_a_jepsen_folder_tells_the_node_the_fault_and_the_rare_line(grudge, tmp_path, explain):
     said = explain(store(tmp_path, grudge))
-    assert "n3 answered `read 1` at 8.000 s, during partition (n3 cut off from n1 and n2)" in said
+    assert (
+        "`read 1`, sent to n3, was answered at 8.000 s, during partition (n3 cut off from n1 and n2)" in said
+    )
     assert "derived from the process numbers" in said
     assert (
         "At least 2 reads in the history are stale, on n3. All of them began on a node that was cut" in said
@@ -153,11 +155,13 @@ def test_violations_without_a_witness_are_counted(tmp_path, explain):
 STORED_TEST = b"\xca\xf7\xcd\xe3\x0bconcurrency\x04\xca\xf7\xcd\xdfnodes\xe7\xe3\x0910.0.0.11\xdcn2\xdcn3"
 
 
-@pytest.mark.parametrize(("test", "node"), [(STORED_TEST, "n3"), (STORED_TEST[:-1], "The system")])
+@pytest.mark.parametrize(
+    ("test", "node"), [(STORED_TEST, "`read 1`, sent to n3,"), (STORED_TEST[:-1], "The system answered")]
+)
 def test_without_a_log_the_nodes_come_from_the_stored_test_if_it_has_them_all(test, node, tmp_path, explain):
     (store(tmp_path) / "jepsen.log").unlink()
     (tmp_path / "test.jepsen").write_bytes(test)
-    assert f"{node} answered `read 1`" in explain(tmp_path)
+    assert node in explain(tmp_path)
 
 
 def test_logs_may_be_compressed_and_lie_beside_the_history(tmp_path, explain):
@@ -185,7 +189,11 @@ def test_a_history_without_times_gets_those_of_a_log_that_has_its_events(missing
     options = ' {:concurrency 3,\n :nodes\n ["n1" "n2" "n3"]}\n'
     (tmp_path / "jepsen.log").write_text(options + "".join(logged[missing:-1]))
     said = explain(tmp_path)
-    for words in ("n3 answered `read 1` at 7.000 s", "partition (n3", "4.500 s n3 12:00:04.50 event=lease"):
+    for words in (
+        "`read 1`, sent to n3, was answered at 7.000 s",
+        "partition (n3",
+        "4.500 s n3 12:00:04.50 event=lease",
+    ):
         assert (words in said) is not bool(missing)
 
 

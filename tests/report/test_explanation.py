@@ -37,8 +37,9 @@ def _calls(*calls):
 
 
 STALE = """\
-INVALID  Key "x" is not linearizable: x=7 was overwritten by write 8 (process 1, position 2) before
-  process 2 began to read (position 4), yet it read 7.
+INVALID  Stale read or lost write.
+  Key "x" is not linearizable: x=7 was overwritten by write 8 (process 1, position 2) before process
+  2 began to read (position 4), yet it read 7.
 
   process  position
         0         0  |-- write 7 --|
@@ -50,8 +51,10 @@ INVALID  Key "x" is not linearizable: x=7 was overwritten by write 8 (process 1,
   2. write 8 had returned when read 7 was invoked.
   3. No other operation can have written 7 by then.
 
-Checked 3 operations of a.jsonl against the model cas-register.
+  operations  3 in a.jsonl, model cas-register
+
 An operation's position is the index of its invocation in the history, counted from 0.
+
 --certificate PROOF saves the proof, and `splitbrain verify PROOF FILE` checks it independently."""
 
 
@@ -63,7 +66,7 @@ def test_a_stale_read_is_explained_by_the_order_that_contradicts_itself():
 def test_a_valid_history_is_explained_by_its_order():
     verdict, history, proof = _decided(_calls(("write", 7), ("cas", [7, 8]), ("read", 8)))
     text = render_explanation(typed(StoredVerdict, verdict), history, proof, width=100, colour=False)
-    assert text.startswith("VALID  3 completed operations have a linearization. A linearization is an order")
+    assert text.startswith("VALID  ")
     assert '  "x": write 7 (0), cas 7 -> 8 (2), read 8 (4)\n' in text
 
 

@@ -100,7 +100,7 @@ def test_steps_without_a_span_are_named_on_both_sides_of_the_violation(tmp_path)
     verdict = splitbrain.check(tmp_path / "a.edn")
     said = " ".join(str(verdict).split())
     assert "after the step stop-master (n1) at 1.000 s, and before the step start-master (n1) at 20" in said
-    assert "under 1 nemesis step" in said  # the second came after the last operation
+    assert "nemesis steps: 1 stop-master" in said  # the second came after the last operation
     assert story_of(verdict.stored).lines()[0].endswith("** the step stop-master (n1)")
 
 
@@ -159,7 +159,7 @@ def kill(second):
 def test_a_verdict_counts_only_the_faults_that_met_an_operation(tmp_path, capsys):
     events = [*EVENTS[:8], *kill(12), *EVENTS[8:], *kill(20), *kill(30)]
     text = said(events, tmp_path, capsys)
-    assert "under 2 faults (1 partition, 1 kill)" in text
+    assert "faults 1 partition, 1 kill" in text
     assert "2 of the 5 faults began after the last operation" in text
 
 

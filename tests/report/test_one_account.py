@@ -91,7 +91,7 @@ def assert_one_violation_leads(say, source, tmp_path):
     checked = say("check", source, "--html", page, "--junit", junit)
     explained = flat(say("explain", source))
     for account in (flat(checked), explained):
-        assert account.startswith(flat(f"INVALID {leading['summary']}"))
+        assert account.partition(". ")[2].startswith(flat(leading["summary"]))  # after the headline
     opening = page.read_text().partition('<p class="paragraph">')[2].partition("</p>")[0]
     assert flat(leading["summary"]) in Markup(opening).striptags()
     assert leading["summary"] in ET.parse(junit).find(".//failure").get("message")

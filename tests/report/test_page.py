@@ -110,7 +110,7 @@ def test_without_scripts_the_page_still_says_why(stale):
     )
     assert "read 1 found what write 1 left, which write 2 replaced" in page.text
     assert page.tags.count("svg") == 1
-    assert page.tags.count("tr") == 8  # the witness and the prefix, each with a heading and three operations
+    assert page.tags.count("tr") == 9  # the witness and the prefix, with four rows each, and one of the card
     assert "needs JavaScript" in page.text
 
 

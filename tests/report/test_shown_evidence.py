@@ -15,9 +15,9 @@ from tests.report.test_page import seen
 
 RAW = 24655803405
 FIELDS = {
-    **dict.fromkeys(("from", "to", "time", "last_success", "stuck", "term", "added_later"), RAW),
+    **dict.fromkeys(("from", "to", "time", "last_success", "stuck", "added_later"), RAW),
     "during": [f"kill-{RAW}"],
-    "signature": {"seen": RAW},
+    "signature": {"seen": RAW, "shape": "read"},
     "nodes": ["n1", "n3"],
     "errors": "7 times: store is read-only",
     "log of n1": "lock file exists",

@@ -9,6 +9,7 @@ import sys
 import pytest
 
 from splitbrain.histories.errors import Caveat
+from splitbrain.report.card.of_run import card_of
 from splitbrain.report.many import render_total
 from splitbrain.report.text import number, printable
 from splitbrain.report.verdict import render_verdict
@@ -17,7 +18,8 @@ from splitbrain.support.documents import typed
 from splitbrain.verdict import Aside, Verdict
 
 INVALID = """\
-INVALID  Key "x" is not linearizable: read 1 (process 2, position 10) is stale.
+INVALID  Crash (last); clients saw: answers that contradict each other.
+  Key "x" is not linearizable: read 1 (process 2, position 10) is stale.
   n1 answered `read 1` at 2.100 s, during partition (n1 cut off from n2) since 0.500 s.
 
      time  node  process  position
@@ -33,15 +35,15 @@ INVALID  Key "x" is not linearizable: read 1 (process 2, position 10) is stale.
   1. cas [1, 2] (process 0, position 4) replaced 1 and had returned before position 10.
   2. read 1 (process 2, position 10) returned 1, which was there no more.
 
-Also: n1 and n3 were both elected leader of term 4.
-Also: The process of n2 ended by itself (exit status 1).
---verbose shows 2 more violations.
-Checked 12,345 operations, under 2 faults (1 partition, 1 kill).
-remark: torn last line dropped
-
+  also        n1 and n3 were both elected leader of term 4.
+  also        The process of n2 ended by itself (exit status 1).
+  violations  2 more, which --verbose shows
+  operations  12,345
+  faults      1 partition (2.5 s), 1 kill
+  note        torn last line dropped
 run:    store/raft/2026-11-21T02-03-04-7
-report: splitbrain report store/raft/2026-11-21T02-03-04-7
-repeat: splitbrain replay store/raft/2026-11-21T02-03-04-7"""
+next:   splitbrain report store/raft/2026-11-21T02-03-04-7
+        splitbrain replay store/raft/2026-11-21T02-03-04-7"""
 
 
 def test_an_invalid_verdict_tells_what_broke_where_and_how_to_repeat_it(invalid):
@@ -54,8 +56,8 @@ def test_verbose_adds_each_kind_of_violation_the_methods_and_the_measurements(in
         "ES (election safety: two leaders in one term): n1 and n3 were both elected",
         'term 4, last 9, digest "cd"',
         "    first\n    \ufffd[31mlast",
-        "raft-invariants  invalid  judged from the events that the nodes reported",
-        "- operations-overlapped: no two operations overlapped.",
+        "raft-invariants: invalid, judged from the events that the nodes reported",
+        "operations-overlapped: The sanity check operations-overlapped failed: no two",
         "99th percentile",
     ):
         assert part in text
@@ -72,7 +74,7 @@ def test_a_long_witness_among_many_faults_fits_thirty_lines_and_keeps_its_conclu
     assert "1. Step 0." in render_verdict(typed(StoredVerdict, invalid), width=width, verbose=True)
 
 
-def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
+def test_a_valid_run_says_what_was_checked():
     verdict = {
         "valid": True,
         "reason": "120 operations are linearizable. No node ended by itself.",
@@ -88,18 +90,18 @@ def test_a_valid_run_says_what_was_checked_and_that_the_gates_held():
         "replay": "splitbrain replay store/kv/x",
     }
     assert render_verdict(typed(StoredVerdict, verdict), width=80, colour=False) == (
-        "VALID  120 operations are linearizable. No node crashed by itself.\n"
-        "  Checked 120 operations, without faults. The test itself passed all 2 sanity\n  checks.\n"
-        "\n"
+        "VALID  120 operations are linearizable. No node crashed.\n"
+        "  operations  120\n"
+        "  faults      none\n"
         "run:    store/kv/x\n"
-        "report: splitbrain report store/kv/x"
+        "next:   splitbrain report store/kv/x"
     )
 
 
 def test_a_checked_file_names_itself_and_its_model():
     verdict = {"file": "a.edn", "model": "kv", "valid": "unknown", "reason": "Out of time.", "operations": 1}
     text = render_verdict(typed(StoredVerdict, verdict), width=80, colour=False)
-    assert text == "UNKNOWN  Out of time.\n  Checked 1 operation of a.edn against the model kv."
+    assert text.startswith("UNKNOWN  Out of time.\n  operations  1 in a.edn, model kv\nnext: ")
 
 
 def test_colour_marks_the_word_alone_and_only_on_request(invalid):
@@ -114,7 +116,7 @@ def test_colour_marks_the_word_alone_and_only_on_request(invalid):
 @pytest.mark.parametrize("width", [40, 60, 100, 160])
 def test_no_line_is_wider_than_the_terminal_but_what_is_there_to_be_copied(invalid, width):
     lines = render_verdict(typed(StoredVerdict, invalid), width=width, colour=False).split("\n")
-    assert all(len(line) <= width or line.startswith(("run:", "repeat:", "report:")) for line in lines)
+    assert all(len(line) <= width or "store/raft" in line for line in lines)
 
 
 def test_violations_beyond_the_first_of_their_kind_get_a_sentence_each_and_the_rest_a_count(two_leaders):
@@ -151,17 +153,17 @@ def _scored(**more):
 
 
 def test_an_insensitive_history_says_so_and_on_request_what_it_would_have_missed():
-    assert "Sensitivity: 12 of 40 simulated bugs would" in render_verdict(
+    assert "warning     12 of 40 simulated bugs would" in render_verdict(
         typed(StoredVerdict, _scored()), width=100
     )
     text = render_verdict(typed(StoredVerdict, _scored()), width=100, verbose=True)
     assert "acknowledged writes lost: 0 of 10 caught" in text
-    assert text.endswith("- Missed if read 2 had answered 1.")
+    assert text.endswith("Missed if read 2 had answered 1.")
 
 
 def test_a_good_score_of_a_run_is_left_out_and_a_files_names_examples():
     verdict = _scored(caught=36, share=0.9)
-    assert "Sensitivity" not in render_verdict(typed(StoredVerdict, verdict), width=100)
+    assert "simulated bugs" not in render_verdict(typed(StoredVerdict, verdict), width=100)
     assert "Missed if" in render_verdict(typed(StoredVerdict, verdict | {"file": "a"}), width=100)
 
 
@@ -175,33 +177,41 @@ def test_a_history_in_which_no_bug_would_have_shown_says_so():
 @pytest.mark.parametrize(
     ("sanity_check", "observed", "told"),
     [
-        ("operations-completed", {"ok": 0, "fail": 3, "info": 9}, "no operation succeeded: 3 failed, 9 had"),
-        ("operations-completed", {"ok": 5, "fail": 3, "info": 0, "never": ["cas"]}, "no cas succeeded."),
-        ("faults-ended", {"missing": {"a-1": "it was stuck", "a-2": "it was stuck"}}, "a-1 and a-2: it was"),
-        ("served-after-faults", {"missing": {"a-1": ["read", "cas"]}}, "no read or cas succeeded after a-1"),
-        ("served-while-healthy", {"ok": 0, "aborted": 0, "of": 52}, "none of the 52 operations"),
-        ("faults-ended", {"healed": 1, "of": 2}, "healed 1 of 2."),
+        ("operations-completed", {"ok": 0, "fail": 3, "info": 9}, "No operation succeeded: 3 failed, 9 had"),
+        ("operations-completed", {"ok": 5, "fail": 3, "info": 0, "never": ["cas"]}, "No cas succeeded."),
+        (
+            "faults-ended",
+            {"missing": {"kill-1": "stuck", "kill-2": "stuck"}},
+            "The end of a kill was not seen",
+        ),
+        (
+            "served-after-faults",
+            {"missing": {"kill-1": ["read", "cas"]}},
+            "No read or cas succeeded after a kill",
+        ),
+        ("served-while-healthy", {"ok": 0, "aborted": 0, "of": 52}, "None of the 52 operations"),
+        ("faults-ended", {"healed": 1, "of": 2}, "The sanity check faults-ended failed: healed 1 of 2."),
     ],
 )
-def test_a_failed_sanity_check_is_a_sentence(sanity_check, observed, told):
+def test_a_failed_sanity_check_is_the_headline(sanity_check, observed, told):
     gates = [{"gate": sanity_check, "held": False, "observed": observed}]
-    assert f"  - {sanity_check}: {told}" in render_verdict(
-        typed(StoredVerdict, {"valid": "unknown", "gates": gates}), width=160
-    )
+    text = render_verdict(typed(StoredVerdict, {"valid": "unknown", "gates": gates}), width=160, colour=False)
+    assert text.startswith(f"UNKNOWN  {told}")
 
 
-def test_a_missed_bound_is_in_the_headline_and_a_kept_one_is_told():
+def test_a_missed_bound_is_the_headline_with_its_figure_and_a_kept_one_is_a_row():
     kept = {"requirement": "p50<=2s", "held": True, "observed": 0.5}
-    verdict = {"valid": True, "reason": "x", "requirements": [kept]}
-    text = render_verdict(typed(StoredVerdict, verdict), width=100, colour=False)
-    assert text.startswith("VALID  x")
-    assert "Required p50<=2s: met (measured: 0.5)." in text
-    missed = {"requirement": "p99<=2s", "held": False, "observed": None}
-    text = render_verdict(
-        typed(StoredVerdict, verdict | {"requirements": [kept, missed]}), width=100, colour=False
-    )
-    assert text.startswith("MISSED  x")
-    assert "Required p99<=2s: missed (not measured)." in text
+    missed = {"requirement": "p99<=2ms", "held": False, "observed": 350.0}
+    unmeasured = {"requirement": "recovery<=2", "held": False, "observed": None}
+    verdict = {"valid": True, "reason": "x", "requirements": [kept, missed, unmeasured]}
+    assert render_verdict(typed(StoredVerdict, verdict), width=160, colour=False).splitlines() == [
+        (
+            "MISSED  The bound p99<=2ms was missed: the run had 350 ms. "
+            "The bound recovery<=2 was missed: it could not be measured."
+        ),
+        "  otherwise   x",
+        "  bound       p50<=2s was met: the run had 0.5 ms",
+    ]
 
 
 def test_a_total_counts_the_files_and_names_those_that_are_not_valid():
@@ -249,9 +259,9 @@ def test_line_breaks_and_tabs_become_spaces_and_other_controls_are_marked():
 
 
 @pytest.mark.parametrize(
-    ("valid", "verbose", "is_shown"), [(True, False, False), (True, True, True), ("unknown", False, True)]
+    ("valid", "verbose", "is_shown"), [(True, False, False), (True, True, True), ("unknown", False, False)]
 )
-def test_only_a_plain_pass_hides_asides_and_equal_remarks_are_one(valid, verbose, is_shown):
+def test_only_verbose_shows_asides_and_equal_remarks_are_one(valid, verbose, is_shown):
     stored = Verdict(
         valid=valid, reason="So it is.", remarks=["Look here.", Aside("By the way."), "Look here."]
     ).to_json()
@@ -262,24 +272,17 @@ def test_only_a_plain_pass_hides_asides_and_equal_remarks_are_one(valid, verbose
 
 def test_a_run_shows_three_remarks_and_a_pass_all_that_it_has_not_tested():
     verdict = {"valid": True, "run": "r", "remarks": [*"ABCDE", "Not tested: F."]}
-    lines = [
-        line.strip()
-        for line in render_verdict(typed(StoredVerdict, verdict)).splitlines()
-        if "remark" in line
-    ]
-    assert lines == [
-        *(f"remark: {text}" for text in (*"ABC", "Not tested: F.")),
-        "--verbose shows 2 more remarks.",
-    ]
-    assert render_verdict(typed(StoredVerdict, verdict), verbose=True).count("remark: ") == 6
+    card = card_of(typed(StoredVerdict, verdict))
+    assert (card.texts("not tested"), card.texts("note")) == (["F"], [*"ABC", "--verbose shows 2 more notes"])
+    assert [row.text for row in card.details] == [*"DE"]
 
 
 @pytest.mark.parametrize(("valid", "limits"), [(True, ["2 lines were skipped"]), (False, [])])
 def test_a_file_shows_its_last_three_remarks_and_a_pass_all_that_it_left_out(valid, limits):
     verdict = {"valid": valid, "file": "h.log", "remarks": ["2 lines were skipped", *"ABCDE"]}
-    lines = render_verdict(typed(StoredVerdict, verdict)).splitlines()
-    assert [line.partition("remark: ")[2] for line in lines if "remark: " in line] == [*limits, *"CDE"]
-    assert render_verdict(typed(StoredVerdict, verdict), verbose=True).count("remark: ") == 6
+    card = card_of(typed(StoredVerdict, verdict))
+    assert (card.texts("warning"), card.texts("note")[:3]) == (limits, [*"CDE"])
+    assert {row.text for row in (*card.rows, *card.details)} >= {*verdict["remarks"]}
 
 
 def test_the_kind_of_a_remark_decides_whether_a_pass_shows_it_and_not_its_words():

@@ -3,13 +3,17 @@
 import json
 import re
 import shutil
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
+from markupsafe import Markup
 
 from splitbrain.errors import WORD_OF_CODE
 from splitbrain.main import main
+from splitbrain.report.card.of_run import card_of
 from splitbrain.report.web.site import Site
+from splitbrain.store.directory import RunDirectory
 from tests.fixtures.command import EXAMPLES, call
 
 pytestmark = pytest.mark.slow
@@ -134,3 +138,60 @@ def test_a_cited_operation_comes_with_its_error(capsys):
     assert "error: 202 Accepted" in capsys.readouterr().out
     main(["report", "h.jsonl"])
     assert "202 Accepted" in Path("h.jsonl.report.html").read_text().partition('id="history"')[0]
+
+
+def test_the_page_of_a_pass_has_the_rows_of_the_terminal():
+    call(["run", "raft", "--on", "sim", "--time-limit", 5, "--rate", 20, "--seed", 1, "--faults", "blackout"])
+    (run,) = Path("store").glob("*/2*")
+    card = card_of(RunDirectory(run).read_verdict())
+    text = Markup(page(f"/run/{run.relative_to('store')}")).striptags()
+    assert card.texts("not tested")
+    assert [row for row in card.rows if row.text not in text] == []
+    assert ("blackout" in text.partition("seed")[0], "splitbrain explore raft" in text) == (True, True)
+
+
+def test_the_overview_shows_the_newest_search_of_each_test():
+    def search(*words):
+        return call(["explore", "kv", "--faults", "none", "--jobs", 1, *words]).code
+
+    assert search("--runs", 2) == 2
+    assert (words_on(page("/")), "Nothing failed" in page("/")) == ({"unknown"}, False)
+    assert "too few" in page("/")
+    assert search("--runs", 100) == 0
+    assert (words_on(page("/")), "Nothing failed" in page("/")) == ({"valid"}, True)
+
+
+def test_a_night_that_passes_does_not_hide_the_night_of_another_plan():
+    for plan, runs, code in (("first", 1, 2), ("second", 100, 0)):
+        tests = f'[[tests]]\nsystem = "kv"\nfaults = "none"\nruns = {runs}\n'
+        Path(f"{plan}.toml").write_text(f"seed = 0\ncanary = []\n{tests}")
+        assert call(["campaign", f"{plan}.toml", "--jobs", 1]).code == code
+    assert (words_on(page("/")), "Nothing failed" in page("/")) == ({"unknown", "valid"}, False)
+
+
+def test_a_night_shows_the_newest_mark_of_a_finding_that_was_known_already():
+    def mark(finding, why):
+        call(
+            [
+                "findings",
+                "known",
+                finding,
+                "--until",
+                f"{datetime.now(UTC).date() + timedelta(9)}",
+                "--why",
+                why,
+            ],
+            json_output=False,
+        )
+
+    test = f'[[tests]]\nsystem = "{VOLATILE}"\nfaults = "kill"\nruns = 2\n'
+    Path("night.toml").write_text(f"seed = 0\nshrink = 0\ncanary = []\n{test}")
+    campaign = ["campaign", "night.toml", "--jobs", 1, "--allow", EXAMPLES]
+    finding = call(campaign).verdict["findings"][0]["id"]
+    mark(finding, "ticket 12")
+    night = call(campaign).verdict["campaign"]
+    mark(finding, "ticket 13")
+    assert ("ticket 12" in page(f"/campaign/{night}"), "ticket 13" in page(f"/campaign/{night}")) == (
+        False,
+        True,
+    )

@@ -158,7 +158,7 @@ def test_an_endpoint_that_only_gave_errors_is_no_standby():
         checks = judged(traffic((0, 40), status=status), []).checks
         return [check.reason for check in checks if check.valid is not True]
 
-    assert ["spares" in doubt for doubt in doubts("fail")] == [True]  # two others serve at the same time
+    assert ["other nodes served at the same time" in doubt for doubt in doubts("fail")] == [True]
     assert doubts("info") == ["No operation was ever served by n2. The commonest error: refused."]
 
 

@@ -10,7 +10,8 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain.judging.judge import keep_shrunk
-from splitbrain.report.verdict import render_verdict, with_witness
+from splitbrain.report.card.of_run import violation_card
+from splitbrain.report.verdict import render_verdict
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.shrink.folders import exits_again, fails_again
 from splitbrain.store.directory import RunDirectory
@@ -120,7 +121,8 @@ def test_the_report_of_a_failed_restart_tells_what_was_lost_and_names_no_cause(t
     lost = verdict["context"]["strike"]["lost"][0]
     assert "`node.conf` lost 6 bytes and was left empty" in lost
     assert "auto_da_alloc" in lost
-    in_a_search = with_witness([], verdict["violations"][0], verdict["context"], [], 500)
+    stored = typed(StoredVerdict, verdict)
+    in_a_search = " ".join(violation_card(stored.violations[0], stored.context).lead)
     assert (
         in_a_search.count(lost),
         render_verdict(typed(StoredVerdict, verdict), width=500).count(lost),

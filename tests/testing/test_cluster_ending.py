@@ -94,7 +94,7 @@ def test_a_key_that_can_not_be_read_back_does_not_pass(tmp_path):
     cluster = Cluster(Unreadable, nodes=1, directory=tmp_path).start()
     cluster.call("write", "x", 1)
     cluster.end(cluster.begin("pause", "n1"))
-    with pytest.raises(Inconclusive, match=r"key x could not be read.*recovers=False"):
+    with pytest.raises(Inconclusive, match=r"(?s)key x could not be read.*recovers=False"):
         cluster.check()
 
 

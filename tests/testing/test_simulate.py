@@ -57,7 +57,7 @@ def test_a_broken_promise_fails_with_the_story_and_the_place_of_the_replay_file(
     assert failure.kinds == ("LIN",)
     assert failure.narrative.partition("What happened")[0] in str(failure)
     assert "loses power" in str(failure)
-    assert f"replay file: {failure.path}" in str(failure)
+    assert f"replay: {failure.path}" in str(failure)
     assert "loses power" in failure.narrative
     assert failure.path.with_suffix(".txt").read_text() == failure.narrative
     assert failure.path.with_suffix(".svg").read_text().startswith("<svg")

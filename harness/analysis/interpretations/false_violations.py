@@ -5,6 +5,7 @@ They are the interpretations in `table.py`, alone or combined with another initi
 
 from __future__ import annotations
 
+import shlex
 from bisect import bisect_left
 from dataclasses import replace
 from functools import partial
@@ -17,6 +18,7 @@ from splitbrain.checkers.models.variants import history_for
 from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import HistoryError
 
+from ...steps import Step, Then
 from .engine import Alternative, reconsider
 from .order import is_from_jepsen
 from .table import TABLE, Proposal, other_initial_state
@@ -143,7 +145,11 @@ def _named(invalid: CheckResult, case: HistoryToDecide, chosen: Sequence[Proposa
         f"The history is valid if {words}: use {flags}. Only you know whether that is true, so there is no "
         f"verdict yet. If it is not true{otherwise}, this is a violation: {invalid.reason}"
     )
-    return Alternative(reason, [case], f"{words} ({flags})")
+    steps = [Step("if that is true, the history is valid", Then.CHECK, tuple(shlex.split(flags)))]
+    if all(each.otherwise for each in chosen):
+        denial = tuple(word for each in chosen for word in shlex.split(each.otherwise))
+        steps.append(Step("if not, this is a violation", Then.CHECK, denial))
+    return Alternative(reason, [case], f"{words} ({flags})", steps=steps)
 
 
 def _may_be_of_values(invalid: CheckResult) -> bool:

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import asdict
 
+from ...report.card.of_run import WORDS
 from ...report.coverage import reached_under, short, workloads_of
 from ...report.pages import render
 from ...report.text import plural, printable
-from ...report.verdict import WORDS
 from .report import control_of, rate_of, result_of, tell_control, verdict_of, where
 
 if TYPE_CHECKING:

@@ -12,8 +12,11 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from ...report.card.of_conclusion import card_of_conclusion
+from ...report.card.text import as_text as card_as_text
+from ...report.card.text import command_line, joined
 from ...report.text import GAP, plural, render_table, terminal_width, wrap
-from ...report.verdict import command_line, headline, joined, legend
+from ...report.verdict import legend
 
 if TYPE_CHECKING:
     from ...simulation.rule_coverage import RuleCoverage
@@ -48,7 +51,7 @@ def render_matrix(matrix: Matrix, *, verbose: bool = False) -> str:
     return joined(
         [
             [
-                *headline(matrix, width),
+                card_as_text(card_of_conclusion(matrix)._replace(steps=()), width=width),
                 *(line for alarm in alarms for line in wrap(tell_control(alarm), width, GAP)),
             ],
             [render_table(rows, list(rows[0]))] if rows else [],

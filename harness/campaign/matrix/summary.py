@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ... import steps
 from ...backends.capabilities import is_simulated
 from ...faults.base import not_promised
 from ...judging.conclusion.summary import Summary, summary_of
@@ -73,19 +74,26 @@ def _conclude(rows: Sequence[BugRow], controls: Sequence[Control], runs: int, *,
     doubts = []
     if cut_short:
         doubts.append(
-            Doubt(Cause.INTERRUPTED, f"The search for the seeded bugs was interrupted: {sentence}.")
+            Doubt(
+                Cause.INTERRUPTED,
+                f"The search for the seeded bugs was interrupted: {sentence}.",
+                steps.TO_ITS_END,
+            )
         )
     if with_errors := sorted({control.system for control in controls if control.trouble}):
         doubts.append(
             Doubt(
                 Cause.NOT_DECIDED,
                 f"{sentence}, and the runs of {listed(with_errors)} without a seeded bug had errors.",
+                steps.CORRECT_IT,
             )
         )
     if not tried:
-        doubts.append(Doubt(Cause.TESTED_TOO_LITTLE, "There was no seeded bug to search for."))
+        doubts.append(
+            Doubt(Cause.TESTED_TOO_LITTLE, "There was no seeded bug to search for.", steps.CORRECT_IT)
+        )
     if results[FOUND] < tried:
-        doubts.append(Doubt(Cause.TESTED_TOO_LITTLE, f"{sentence}."))
+        doubts.append(Doubt(Cause.TESTED_TOO_LITTLE, f"{sentence}.", steps.MORE_TIME))
     violated = f"Without any seeded bug, {listed(accused)} violated a property." if accused else ""
     return summary_of(
         runs, f"{sentence}.", violated, doubts, is_violated=bool(accused), interrupted=cut_short

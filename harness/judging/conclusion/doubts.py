@@ -13,6 +13,9 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ... import steps
+from ...causes import USUAL_STEPS, depth_of
+from ...steps import Step, Then
 from ...store.findings.outages import outage_id_of
 from ...store.run_journals import MANY_RECURRENCES
 from ...verdict import Cause
@@ -47,6 +50,13 @@ FEW_RUNS = 100
 
 All tries of an operation may then be in one run, whose faults let nothing succeed.
 """
+BE_DETERMINISTIC = Step("make the nodes deterministic, and run it again")
+
+
+def _step_for(causes: Sequence[str]) -> Step:
+    """Return the step for runs that were unknown for some `causes`. A search draws its load by itself."""
+    step = USUAL_STEPS[min(map(Cause, causes), key=depth_of, default=Cause.NOT_CHECKED)]
+    return steps.MORE_TIME if step.then in (Then.MORE_LOAD, Then.SEARCH) else step
 
 
 def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> Iterator[Doubt]:
@@ -59,7 +69,7 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
     yield from _malformed_replies(tally, counted)
     yield from _doubts_about_service(tally, counted)
     if tally.interrupted or not tally.runs:
-        yield Doubt(Cause.INTERRUPTED, f"The search ended early, after {counted}.")
+        yield Doubt(Cause.INTERRUPTED, f"The search ended early, after {counted}.", steps.TO_ITS_END)
     yield from _outages(tally, counted)
     calmed = [suspicion.run for suspicion in tally.suspicions.values() if suspicion.was_calmed]
     if len(calmed) > max(1, MAX_CALMED_SHARE * tally.valid_runs):
@@ -67,17 +77,21 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
             Cause.DID_NOT_SERVE,
             f"{len(calmed):,} of {counted} kept having an outage with the settings that the search drew, so "
             f"one of the system's `variations` may stop it. With seed {calmed[0].seed}: {calmed[0].reason}",
+            Step("find the setting that stops it in the report of that run, and correct it"),
         )
     undecided = {seed: why for seed, why in tally.undecided.items() if OUTAGE_CAUSES.isdisjoint(why.causes)}
     if undecided and 2 * len(undecided) > tally.runs - len(tally.findings):
         commonest = undecided[by_reason(undecided)[0][0]]
         yield Doubt(
-            Cause.NOT_DECIDED, f"{len(undecided):,} of {counted} were inconclusive: {commonest.reason}"
+            Cause.NOT_DECIDED,
+            f"{len(undecided):,} of {counted} were inconclusive: {commonest.reason}",
+            _step_for(commonest.causes),
         )
     if bugs and not tally.findings:
         yield Doubt(
             Cause.TESTED_TOO_LITTLE,
-            f"The seeded bug {' and '.join(bugs)} was not found in {counted}: search for longer.",
+            f"The seeded bug {' and '.join(bugs)} was not found in {counted}.",
+            Step("search for longer", Then.LONGER),
         )
     beside_violations = (Undecided.of(run) for run in tally.findings if run.causes and not has_outage(run))
     doubtful = [*undecided.values(), *beside_violations]
@@ -87,7 +101,7 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
             example = next(why.reason for why in doubtful if cause in why.suspicious)
             were = "was inconclusive for a" if times == 1 else "were inconclusive for one"
             sentence = f"{times:,} of {counted} {were} reason, which may hide a bug"
-            yield Doubt(Cause.NOT_DECIDED, f"{sentence}: {example}")
+            yield Doubt(Cause.NOT_DECIDED, f"{sentence}: {example}", _step_for([cause]))
             break
 
 
@@ -100,7 +114,8 @@ def doubts_about_known_runs(known_runs: int, valid: int) -> Iterator[Doubt]:
         yield Doubt(
             Cause.TESTED_TOO_LITTLE,
             f"Known findings failed {known_runs:,} of the runs, and {f'only {valid:,}' if valid else 'none'} "
-            "passed, so a new bug could have gone unseen. Fix them, or leave out the faults that they need.",
+            "passed, so a new bug could have gone unseen.",
+            Step("fix them, or leave out the faults that they need"),
         )
 
 
@@ -129,8 +144,9 @@ def doubts_about_recurring(outages: Sequence[RunResult], counted: str, valid_run
     yield Doubt(
         Cause.DID_NOT_SERVE,
         f"{len(outages):,} of {counted} had an outage that nothing explains. {again}, so it may be a bug "
-        f"that shows only now and then. If the system may take that long, raise its `recovery`. With seed "
+        f"that shows only now and then. With seed "
         f"{first.seed}: {first.doubt or first.reason}{_as_findings(outages)}",
+        Step("search for longer to prove it; only if such a delay is normal, raise `recovery`", Then.LONGER),
     )
 
 
@@ -143,6 +159,7 @@ def _outages(tally: Tally, counted: str) -> Iterator[Doubt]:
             Cause.DID_NOT_SERVE,
             f"{len(suspicions):,} of {counted} had an outage that was neither proved nor cleared. With seed "
             f"{run.seed}: {run.doubt or run.reason}{_as_findings(tally.markable_outages)}",
+            steps.SETTLE,
         )
     outages = tally.unexplained_outages
     # A search lowers the load only if that had swamped the system. The verdict then names that load.
@@ -167,16 +184,19 @@ def _as_findings(outages: Sequence[RunResult]) -> str:
 def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:
     if tally.divergence:
         consequence = "they prove nothing" if tally.runs else "nothing was searched"
-        yield Doubt(Cause.SET_UP, f"Runs can't be repeated, so {consequence}. {tally.divergence}")
+        yield Doubt(
+            Cause.SET_UP, f"Runs can't be repeated, so {consequence}. {tally.divergence}", BE_DETERMINISTIC
+        )
     if tally.stuck:
         why = f"{tally.stuck[:1].upper()}{tally.stuck[1:]}"
-        yield Doubt(Cause.INTERRUPTED, f"The search stopped after {counted}. {why}")
+        yield Doubt(Cause.INTERRUPTED, f"The search stopped after {counted}. {why}", steps.CORRECT_IT)
     if tally.unrepeated:
         seeds = sorted(tally.unrepeated)[:SEEDS_NAMED]
         yield Doubt(
             Cause.SET_UP,
             f"Runs are not deterministic: the violation of seed {', '.join(map(str, seeds))} did not recur "
             f"when repeated. It was: {tally.unrepeated[seeds[0]]}",
+            BE_DETERMINISTIC,
         )
 
 
@@ -187,6 +207,7 @@ def _malformed_replies(tally: Tally, counted: str) -> Iterator[Doubt]:
             Cause.MALFORMED_REPLY,
             f"{len(seeds):,} of {counted} had malformed replies. With seed {min(seeds)}: "
             f"{tally.undecided[min(seeds)].reason}",
+            USUAL_STEPS[Cause.MALFORMED_REPLY],
         )
 
 
@@ -195,17 +216,16 @@ def _doubts_about_service(tally: Tally, counted: str) -> Iterator[Doubt]:
         yield Doubt(
             Cause.DID_NOT_SERVE,
             f"In {counted} no operation succeeded, so nothing was tested: {tally.outcomes['fail']} failed, "
-            f"{tally.outcomes['info']} had an unknown outcome. Do the nodes answer?",
+            f"{tally.outcomes['info']} had an unknown outcome.",
+            Step("let the nodes answer, and run it again"),
         )
     elif never := sorted(missing_beyond_chance(tally.tried, tally.succeeded)):
-        advice = "Check that the system supports that operation, or choose a workload without it."
+        step = Step("let the system support that operation, or choose a workload without it")
         if tally.runs < FEW_RUNS:
-            advice = (
-                f"With only {counted}, that may be bad luck, so search for longer. If it stays so, check "
-                "that the system supports that operation."
-            )
+            step = Step("that may be bad luck, so search for longer", Then.LONGER)
         yield Doubt(
             Cause.DID_NOT_SERVE,
             f"No {' or '.join(never)} succeeded in {sum(tally.tried[f] for f in never):,} tries, so a bug "
-            f"could have gone unseen. {advice}",
+            f"could have gone unseen.",
+            step,
         )

@@ -14,6 +14,7 @@ from msgspec import DecodeError, Struct, convert
 from msgspec.json import decode
 from msgspec.structs import asdict, replace
 
+from ...steps import Step, Then
 from ...store.appending import append_lines
 from ...verdict import Cause, Verdict
 from ..rules.objections import Doubt
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from ...store.findings.catalog import Finding
 
 CONCLUSIONS = "conclusions.jsonl"
+SEE_ITS_OUTPUT = Step("remove that reason, and run the test again", Then.NOTHING)
 
 
 class _Conclusion(Struct, frozen=True, kw_only=True):
@@ -70,9 +72,9 @@ def conclude_again(store: Path, shown: Sequence[Finding], since: str, others: Se
     UNKNOWN.
     """
     conclusions = [conclusion for conclusion in _read(store / CONCLUSIONS) if conclusion.ended >= since]
-    doubts = [Doubt(Cause.NOT_DECIDED, sentence) for sentence in others]
+    doubts = [Doubt(Cause.NOT_DECIDED, sentence, SEE_ITS_OUTPUT) for sentence in others]
     for conclusion in conclusions:
-        doubts += (Doubt(Cause.TESTED_TOO_LITTLE, sentence) for sentence in conclusion.doubts)
+        doubts += (Doubt(Cause.TESTED_TOO_LITTLE, sentence, SEE_ITS_OUTPUT) for sentence in conclusion.doubts)
         doubts += doubts_about_known_runs(conclusion.invalid_runs, conclusion.valid_runs)
     known_runs = sum(conclusion.invalid_runs for conclusion in conclusions)
     valid = sum(conclusion.valid_runs for conclusion in conclusions)

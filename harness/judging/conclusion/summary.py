@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from splitbrain.checkers.result import Valid
 
 from ...errors import HARNESS, MISSED, USAGE, exit_code_of
+from ...steps import Step, Then
 from ...store.run_journals import RunResult
 from ...store.stored_verdict import Conclusion
 from ...verdict import Cause, Verdict
@@ -37,6 +38,7 @@ class ManyRuns(Conclusion, frozen=True, kw_only=True, omit_defaults=True):
     has_missed_a_bound: bool = False
 
 
+AS_ABOVE = Step("follow the step below the verdict of that run", Then.NOTHING)
 Stated = TypeVar("Stated", bound=ManyRuns)
 
 
@@ -76,6 +78,7 @@ class Summary(Struct, frozen=True, kw_only=True):
             invalid_runs=self.invalid_runs,
             doubts=tuple(doubt.sentence for doubt in self.doubts),
             causes=tuple(sorted(causes)),
+            steps=tuple(doubt.step for doubt in self.doubts[:1]) if self.valid == "unknown" else (),
             interrupted=self.interrupted,
             has_missed_a_bound=self.has_missed_a_bound,
             **fields,
@@ -120,12 +123,16 @@ def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
     counts = Counter(verdict.valid for verdict in verdicts)
     runs = len(verdicts)
     doubts = [
-        Doubt(Cause.NOT_DECIDED, f"Run {number} of {runs} was UNKNOWN: {verdict.reason}")
+        Doubt(Cause.NOT_DECIDED, f"Run {number} of {runs} was UNKNOWN: {verdict.reason}", AS_ABOVE)
         for number, verdict in enumerate(verdicts, 1)
         if verdict.valid == "unknown"
     ]
     doubts += (
-        Doubt(Cause.NOT_DECIDED, f"Run {number} of {runs} would be UNKNOWN without its violation: {doubt}")
+        Doubt(
+            Cause.NOT_DECIDED,
+            f"Run {number} of {runs} would be UNKNOWN without its violation: {doubt}",
+            AS_ABOVE,
+        )
         for number, verdict in enumerate(verdicts, 1)
         if verdict.valid is False and (doubt := doubt_beside_violations(verdict))
     )
@@ -187,13 +194,13 @@ def with_longest_outage(runs: Iterable[RunResult | None]) -> RunResult | None:
 
 
 def about_longest_outage(runs: Iterable[RunResult | None]) -> str:
-    """Return a sentence on the longest outage of the runs that passed, and why it does not count, or ""."""
+    """Return the longest outage of the runs that passed, with why it does not count, or ""."""
     run = with_longest_outage(runs)
     if run is None or run.excused_outage is None:
         return ""
     _, sentence = run.excused_outage
     where = f" on {run.backend}" if run.backend else ""
-    return f"In a run of {run.system}{where} with seed {run.seed}: {sentence}"
+    return f"{sentence} ({run.system}{where}, seed {run.seed})"
 
 
 def unrepeated_crash(tally: Tally) -> str:

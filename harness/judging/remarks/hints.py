@@ -14,6 +14,7 @@ from splitbrain.systems.properties import all_of_kind, of_kind
 from ...backends.capabilities import OWN_CLIENT, can
 from ...backends.events import RESTARTED
 from ...backends.sim.environment import EVEN, USUAL
+from ...remarks import Aside
 from ...support.server_records import GAVE_UP, LEFT
 from .client_errors import many_errors, nothing_succeeded, seldom_succeeded, stopped_serving
 
@@ -47,7 +48,7 @@ def hints_for_the_author(history: History, notes: Mapping[str, Sequence[NodeNote
     ):
         hints += [hint.format(note.node, note.fields.get("status")) for note in all_of_kind(notes, kind)]
     hints += _describe_restarts(notes)
-    hints += nothing_succeeded(history)
+    hints += map(Aside, nothing_succeeded(history))
     return list(dict.fromkeys(hints))[:MAX_HINTS]
 
 
@@ -86,10 +87,10 @@ def remarks_on_errors(
         return []
     unserved = any(not sanity_check.held for sanity_check in gates if sanity_check.gate.startswith("served-"))
     specific = [
-        *(stopped_serving(history) if unserved else ()),
+        *map(Aside, stopped_serving(history) if unserved else ()),
         *(seldom_succeeded(history) if can(resolved.system, OWN_CLIENT) else ()),
     ]
-    return specific or many_errors(history)
+    return specific or [*map(Aside, many_errors(history))]  # a card has a row for the commonest error
 
 
 def remarks_on_failures(history: History, resolved: Resolved) -> list[str]:

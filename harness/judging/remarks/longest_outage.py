@@ -14,13 +14,14 @@ lossy, but not cut.
 from __future__ import annotations
 
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.system import claims_service_during_faults
 
 from ...backends.base import CLIENTS
+from ...sanity_checks import by_kind
 from ..gather import SLOW_WORLD
 from ..rules.healthy_spans import Serving
 from ..rules.objections import seconds
@@ -37,9 +38,14 @@ if TYPE_CHECKING:
     from ...spec.reach import Reach
     from ..rules.facts import Facts
 
+NO_CLAIM = "it does not claim to serve then"
+
 
 def longest_outage(facts: Facts) -> dict[str, Any] | None:
-    """Return the `seconds` of the longest outage and a `sentence` on it, if it was longer than `recovery`."""
+    """Return the `seconds` of the longest outage if it was longer than `recovery`.
+
+    A `sentence` says why it doesn't count, and `brief` says the same in a few words.
+    """
     if not facts.had_faults:
         return None
     load = Interval(0, facts.ending.final or facts.now)
@@ -53,21 +59,33 @@ def longest_outage(facts: Facts) -> dict[str, Any] | None:
     outage = max(outages, key=attrgetter("length"), default=None)
     if outage is None:
         return None
-    length, sentence = _describe_outage(outage, _find_reason(facts, outage))
-    return {"seconds": length, "sentence": sentence}
+    reason = _find_reason(facts, outage)
+    length = seconds(outage.length)
+    when = f"{length}, from {seconds(outage.start)} on"
+    because = f"{reason.whole} under {listed(reason.faults)}" if reason.faults else reason.whole
+    during = f" during {listed([*dict.fromkeys(map(by_kind, reason.faults))])}" if reason.faults else ""
+    return {
+        "seconds": round(outage.length / SECOND, 3),
+        "sentence": f"The longest outage lasted {when}. It does not count, because {because}.",
+        "brief": f"{length}{during}; allowed, as {reason.brief or reason.whole}",
+    }
 
 
-def _describe_outage(outage: Outage, reason: str) -> tuple[float, str]:
-    length = outage.length
-    when = f"{seconds(length)}, from {seconds(outage.start)} on"
-    sentence = f"The longest outage lasted {when}. It does not count, because {reason}."
-    return round(length / SECOND, 3), sentence
+class _Reason(NamedTuple):
+    """A clause on why an outage doesn't count, a shorter one, and the IDs of the faults that excuse it."""
+
+    whole: str
+    brief: str = ""
+    faults: Sequence[str] = ()
 
 
-def _find_reason(facts: Facts, outage: Outage) -> str:
+def _find_reason(facts: Facts, outage: Outage) -> _Reason:
     """Say why the system did not have to serve in the greatest part of an outage."""
     if facts.is_safety_only:
-        return "the run tested only safety, under a load or settings that the system need not keep up with"
+        return _Reason(
+            "the run tested only safety, under a load or settings that the system need not keep up with",
+            "the run tested only safety",
+        )
     system = facts.system
     faults = [*facts.disturbances, *absences(facts)]  # an absence is a node that is down without a fault
     during = [
@@ -78,36 +96,47 @@ def _find_reason(facts: Facts, outage: Outage) -> str:
     unclaimed = [interval for interval in during if not interval.is_claimed and interval.faults]
     if not unclaimed:
         if len(during) > 1:  # some fault began or ended during the outage
-            return f"{system.name} has {system.recovery:g} s to recover each time that a fault begins or ends"
-        return "its failed requests don't show that the whole system was down"
+            return _Reason(
+                f"{system.name} has {system.recovery:g} s to recover each time that a fault begins or ends",
+                f"it has {system.recovery:g} s after each change of faults",
+            )
+        return _Reason("its failed requests don't show that the whole system was down")
     longest = max(
         unclaimed, key=lambda interval: min(interval.end, outage.end) - max(interval.start, outage.start)
     )
     active = [fault for fault in faults if fault.id in longest.faults]
     if any(fault.fault == SLOW_WORLD for fault in active):
-        return f"{system.name} need not serve while the simulated network or disks are slow or lossy"
-    under = f"under {listed([fault.id for fault in active])}"
-    return _why_unclaimed(system, facts.members, disturbed_by(active, longest.start), under)
+        return _Reason(
+            f"{system.name} need not serve while the simulated network or disks are slow or lossy",
+            "the network or the disks were slow or lossy",
+        )
+    reason = _why_unclaimed(system, facts.members, disturbed_by(active, longest.start))
+    return reason._replace(faults=[fault.id for fault in active])
 
 
-def _why_unclaimed(system: type[System], members: Sequence[Member], reach: Reach, when: str) -> str:
-    """Return a clause on why a system need not serve while the nodes and links in `reach` are faulty.
+def _why_unclaimed(system: type[System], members: Sequence[Member], reach: Reach) -> _Reason:
+    """Say why a system need not serve while the nodes and links in `reach` are faulty.
 
     `Serving.sets` returns the groups of connected nodes that are enough to serve. Each test below ignores one
     obstacle, such as the cut links to clients. If a group then appears, that obstacle is the reason.
     """
     between_nodes = reach._replace(impaired={link for link in reach.impaired if CLIENTS not in link})
     if not claims_service_during_faults(system, members):
-        return f"{system.name} has no `serves`, so it doesn't claim to serve {when}"
+        return _Reason(f"{system.name} has no `serves`, so it doesn't claim to serve", NO_CLAIM)
     if reach.strained:
-        return f"{system.name} need not serve while links are slow or lossy, as {when}"
-    if Serving(members, system).sets(reach):
-        return f"{system.name} doesn't claim to serve {when}"
-    if Serving(members, system).sets(between_nodes):
-        return f"clients could not reach the nodes that may have to answer them {when}"
-    if Serving(members, system, with_any_outsiders=True).sets(reach):
-        return (
-            f"{system.name} doesn't claim to serve while a node is only partly cut off, as {when}, although "
-            "enough others were connected (see its `tolerates_outsiders`)"
+        return _Reason(
+            f"{system.name} need not serve while links are slow or lossy, as", "links were slow or lossy"
         )
-    return f"too few nodes were up and connected {when}"
+    if Serving(members, system).sets(reach):
+        return _Reason(f"{system.name} doesn't claim to serve", NO_CLAIM)
+    if Serving(members, system).sets(between_nodes):
+        return _Reason(
+            "clients could not reach the nodes that may have to answer them", "clients were cut off"
+        )
+    if Serving(members, system, with_any_outsiders=True).sets(reach):
+        return _Reason(
+            f"{system.name} doesn't claim to serve while a node is only partly cut off (see its "
+            "`tolerates_outsiders`). Enough others were connected",
+            "a node was only partly cut off (see `tolerates_outsiders`)",
+        )
+    return _Reason("too few nodes were up and connected")

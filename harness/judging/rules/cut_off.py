@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from ... import steps
 from ...faults.claims import WEATHER
 from ...verdict import Cause
 from .excuses import apply_excuses
@@ -39,10 +40,16 @@ def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
         objections += judge_staying_up(facts, 0)
         if idle := idle_workers(facts, quiet.start):
             yield Doubt(
-                Cause.DID_NOT_SERVE, f"{listed(idle)} had finished no job since {seconds(quiet.start)}."
+                Cause.DID_NOT_SERVE,
+                f"{listed(idle)} had finished no job since {seconds(quiet.start)}.",
+                steps.TO_ITS_END,
             )
     for objection in apply_excuses(facts, objections):
-        yield objection if isinstance(objection, Doubt) else Doubt(Cause.DID_NOT_SERVE, objection.summary)
+        yield (
+            objection
+            if isinstance(objection, Doubt)
+            else Doubt(Cause.DID_NOT_SERVE, objection.summary, steps.TO_ITS_END)
+        )
 
 
 def _find_unfinished_outages(facts: Facts) -> Iterator[Doubt]:
@@ -64,7 +71,9 @@ def _find_unfinished_outages(facts: Facts) -> Iterator[Doubt]:
             if time_without_faults > facts.recovery:
                 where = "" if outage.is_total else f" at {listed(sorted(outage.by_node))}"
                 yield Doubt(
-                    Cause.DID_NOT_SERVE, f"No {outage.kind} had succeeded{where} since {seconds(began)}."
+                    Cause.DID_NOT_SERVE,
+                    f"No {outage.kind} had succeeded{where} since {seconds(began)}.",
+                    steps.TO_ITS_END,
                 )
 
 

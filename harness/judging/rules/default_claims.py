@@ -16,6 +16,8 @@ from typing import TYPE_CHECKING
 from splitbrain.histories.errors import Caveat
 from splitbrain.systems.system import claims_service_during_faults, defines_serves
 
+from ...remarks import Aside
+
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
@@ -24,10 +26,7 @@ if TYPE_CHECKING:
     from ...verdict import SanityCheck
     from .facts import Facts
 
-BY_DEFAULT = (
-    "By default a system must serve while a majority of its nodes is up. If yours needs more, say so in its "
-    "method `serves`."
-)
+BY_DEFAULT = "It has to serve while a majority of its nodes is up, since it states no other rule in `serves`."
 
 
 def with_default_named(facts: Facts, summary: str, healthy: Collection[str]) -> str:
@@ -71,7 +70,7 @@ def remarks_on_default_claims(
     if claims_service_during_faults(facts.system, facts.members):
         is_said = any(BY_DEFAULT in check.reason for check in checks)
         if not (during_faults.held or is_said) and len(facts.members) > 1:
-            yield BY_DEFAULT
+            yield Aside(BY_DEFAULT)
     elif during_faults.observed["of"]:  # the number of faults that began and ended
         yield Caveat(
             f"Not tested: whether {facts.system.name} serves during a fault. It has several roles, so say in "

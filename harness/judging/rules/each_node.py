@@ -13,7 +13,9 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from ... import steps
 from ...remarks import Caveat
+from ...steps import Step
 from ...verdict import Cause
 from .attempts import FOREVER, commonest_errors
 from .facts import Span
@@ -46,8 +48,10 @@ def judge_each_node(facts: Facts) -> Iterator[Doubt]:
         yield Doubt(
             Cause.DID_NOT_SERVE,
             f"{listed(names)} served no request, not even without a fault, although several other nodes "
-            f"served at the same time. The commonest error was: {error}. If that is meant, give the system "
-            f"`spares = {spares}`.",
+            f"served at the same time. The commonest error was: {error}.",
+            Step(
+                f"look for the cause in its log; only if it is a standby by design, set `spares = {spares}`"
+            ),
         )
     yield from _judge_paced_requests(facts)
 
@@ -67,6 +71,7 @@ def _judge_paced_requests(facts: Facts) -> Iterator[Doubt]:
                 Cause.DID_NOT_SERVE,
                 f"{node} refuses requests also without a fault, and no rate limit explains that: it refused "
                 f"{share.failed:,} of the last {share.total:,}, which were sent slowly.",
+                steps.READ_THE_LOGS,
             )
 
 

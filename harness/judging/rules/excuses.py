@@ -28,6 +28,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.values import listed
 
+from ... import steps
+from ...causes import USUAL_STEPS
 from ...support.server_records import AT_CONNECTION_LIMIT, NOT_SENT
 from ...verdict import Cause
 from .adapter_errors import SAY_WHAT_IT_MEANS, is_adapters_fault
@@ -39,6 +41,8 @@ from .thresholds import MIN_ABORTS, PARTS_OF_AN_OUTAGE, SETTLE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+
+    from splitbrain.checkers.result import Violation
 
     from ...backends.incarnations import IncarnationRecord, NodeRecord
     from ...backends.troubles import Trouble
@@ -64,6 +68,13 @@ LEFT_ON_DISK = (Condition.DAMAGED, Condition.WIPED)
 
 NOT_SKIPPED = Excuse(Cause.DID_NOT_SERVE, "less time has passed than --skip-idle allows")
 
+HEADLINES = {
+    Cause.BUSY_MACHINE: "The system was late, but the machine was too busy to blame it.",
+    Cause.SET_UP: "Requests failed in the test's own code: {why}.",
+    Cause.HARNESS_ERROR: "The system can't be blamed for its failure: {why}.",
+}
+"""What a verdict opens with if an excuse is more important than the failure that it excuses."""
+
 
 class Harm(NamedTuple):
     """What one fault did to one node's disk or membership, from `start` until the fault was `cleared`."""
@@ -87,9 +98,14 @@ def _decide(facts: Facts, charge: Charge) -> Objection:
     excuse = excuse_of_the_rig(facts, grounds) or of_exit or _excuse_for(facts, grounds) or charge.excuse
     if excuse is None:
         return charge.violation
-    return Doubt(
-        excuse.cause, f"{charge.violation.summary} This is not counted as a violation: {excuse.why}."
-    )
+    return excused(charge.violation, excuse)
+
+
+def excused(violation: Violation, excuse: Excuse) -> Doubt:
+    """Return the doubt that is left of a violation which has an excuse."""
+    sentence = f"{violation.summary} This is not counted as a violation: {excuse.why}."
+    headline = HEADLINES.get(excuse.cause, "").format(why=excuse.why)
+    return Doubt(excuse.cause, sentence, excuse.step or USUAL_STEPS[excuse.cause], headline=headline)
 
 
 def _excuse_for(facts: Facts, grounds: Silence | Exit) -> Excuse | None:
@@ -363,7 +379,7 @@ def unasked_leader(facts: Facts) -> Excuse | None:
     """Return an excuse for an outage if the leader may be a node that no client asked, or else None."""
     if unasked := unasked_leaders(facts):
         why = f"no client asked {listed(unasked, 'or')}, which may have been the leader; raise --concurrency"
-        return Excuse(Cause.DID_NOT_SERVE, why)
+        return Excuse(Cause.DID_NOT_SERVE, why, steps.MORE_LOAD)
     return None
 
 
@@ -383,7 +399,7 @@ def _excuse_other_than_starvation(facts: Facts, last_worked: int, nodes: Collect
         return Excuse(Cause.HARNESS_ERROR, f"the run itself had an error ({str(error).removesuffix('.')})")
     stopped = (name for name, node in facts.nodes.items() if node.is_down or _keeps_stopping(facts, node))
     if down := sorted(name for name in stopped if name not in nodes):
-        return Excuse(Cause.DID_NOT_SERVE, f"{listed(down)} stayed down")
+        return Excuse(Cause.DID_NOT_SERVE, f"{listed(down)} stayed down", steps.READ_THE_LOGS)
     return excuse_of_faults(facts, last_worked, nodes)
 
 

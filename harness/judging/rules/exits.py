@@ -37,9 +37,11 @@ from msgspec.structs import replace
 from splitbrain.checkers.result import Violation
 from splitbrain.systems.request import advice_on_crash
 
+from ... import steps
 from ...agent.exits import is_crash, is_fatal_signal, is_unclean_stop, reason
 from ...backends.events import NodeExited
 from ...backends.incarnations import KILL, STOP, IncarnationRecord, NodeRecord
+from ...steps import Step
 from ...verdict import Cause
 from .attempts import FOREVER
 from .excuses import (
@@ -171,7 +173,7 @@ def _rule_on_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
     # `error` names a failed call or a signal that we did not send. Unless a fault explains it, this machine
     # did it.
     if incarnation.error and not harm:
-        return Doubt(Cause.HARNESS_ERROR, incarnation.error)
+        return Doubt(Cause.HARNESS_ERROR, incarnation.error, steps.CORRECT_IT)
     if never_worked(facts, node, incarnation):
         return never_came_up(node, incarnation, "it exited")
     excuse = (
@@ -236,8 +238,11 @@ def _rule_on_finished_container(
     return Doubt(
         Cause.SET_UP if incarnation.end <= facts.quiet[0].end else Cause.DID_NOT_SERVE,
         f"{node.name} exited with status 0 at {seconds(incarnation.end)}, "
-        f"and stayed down{_last_words(incarnation)}. If it is a one-off job, let a service depend on it "
-        "with `condition: service_completed_successfully`.",
+        f"and stayed down{_last_words(incarnation)}.",
+        Step(
+            "if it is a one-off job, let a service depend on it with "
+            "`condition: service_completed_successfully`"
+        ),
     )
 
 
@@ -265,7 +270,7 @@ def never_worked(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord)
 def never_came_up(node: NodeRecord, incarnation: IncarnationRecord, how: str) -> Doubt:
     ending = f"{incarnation.status}{_last_words(incarnation)}"
     sentence = f"{node.name} never came up: {how} before any fault, with {ending}."
-    return Doubt(Cause.NEVER_CAME_UP, sentence)
+    return Doubt(Cause.NEVER_CAME_UP, sentence, steps.READ_THE_LOGS)
 
 
 def _last_words(incarnation: IncarnationRecord) -> str:

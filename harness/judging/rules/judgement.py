@@ -21,7 +21,7 @@ from splitbrain.checkers.liveness import CHECKER as LIVENESS
 from splitbrain.checkers.result import CheckResult, Violation
 
 from ... import parts
-from ...verdict import Cause, SanityCheck
+from ...verdict import Aside, Cause, SanityCheck
 from .adapter_errors import judge_unread_replies
 from .availability import remarks_on_slower_recoveries
 from .cut_off import judge_cut_off
@@ -162,7 +162,7 @@ def _with_crashes(
 def _remarks_on_the_machine(facts: Facts, all_sanity_checks: Sequence[SanityCheck]) -> list[str]:
     if not facts.ending.busy or all(sanity_check.held for sanity_check in all_sanity_checks):
         return []
-    return [f"This may be due to the machine, and not to the system: {facts.ending.busy}."]
+    return [Aside(f"This may be due to the machine, and not to the system: {facts.ending.busy}.")]
 
 
 def _check_recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
@@ -219,7 +219,7 @@ def _result_of(name: str, method: str, objections: Iterable[Objection], otherwis
     # Report a node that never came up first, and an open doubt (one that more time could settle) last: that
     # is often left over only because the run ended early for another doubt.
     doubt = min(doubts, key=lambda doubt: (doubt.cause is not Cause.NEVER_CAME_UP, doubt.is_open))
-    return CheckResult(name, "unknown", method, doubt.sentence, cause=doubt.cause)
+    return doubt.as_result(name, method)
 
 
 def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
@@ -235,6 +235,4 @@ def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
     (doubt,) = apply_excuses(facts, [Charge(check.violations[0], Silence(last_job, facts.now), excuse)])
     if not isinstance(doubt, Doubt):
         return check
-    return replace(
-        check, valid="unknown", reason=doubt.sentence, violations=(), certificate=None, cause=doubt.cause
-    )
+    return replace(doubt.as_result(check.checker, check.method), seconds=check.seconds)

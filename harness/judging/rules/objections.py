@@ -8,12 +8,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from splitbrain.checkers.result import Violation
+from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.systems.contract import SECOND
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
+    from ...steps import Step
     from ...verdict import Cause
     from .attempts import Attempt
 
@@ -21,12 +22,27 @@ if TYPE_CHECKING:
 class Doubt(NamedTuple):
     """A reason why a run can't pass although no violation is proved, so that its verdict is UNKNOWN.
 
-    `is_open` is true if running for longer could still remove the doubt, or prove a violation.
+    `step` is what the user can do about it. `is_open` is true if running for longer could still remove the
+    doubt, or prove a violation. A `headline` is needed if `sentence` doesn't begin with the cause.
     """
 
     cause: Cause
     sentence: str
+    step: Step
     is_open: bool = False
+    headline: str = ""
+
+    def as_result(self, checker: str, method: str) -> CheckResult:
+        """Return the result of a check that is undecided for this doubt."""
+        return CheckResult(
+            checker,
+            "unknown",
+            method,
+            self.sentence,
+            cause=self.cause,
+            headline=self.headline,
+            steps=[self.step],
+        )
 
 
 class Excuse(NamedTuple):
@@ -34,6 +50,8 @@ class Excuse(NamedTuple):
 
     cause: Cause
     why: str
+    step: Step | None = None
+    """What the user can do about it, if that is not the usual step for its cause."""
 
 
 class Silence(NamedTuple):

@@ -19,6 +19,7 @@ from collections import defaultdict
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
+from ... import steps
 from ...verdict import Cause
 from .excuses import excuse_of_the_rig, harm_behind_exit
 from .exits import crash, never_came_up, never_worked
@@ -112,7 +113,7 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
     sentence = (
         f"The run ended before {node.name} had stayed up for {seconds(needed)}, so it may still be crashing."
     )
-    return Doubt(Cause.DID_NOT_SERVE, sentence, is_open=True)
+    return Doubt(Cause.DID_NOT_SERVE, sentence, steps.MORE_TIME, is_open=True)
 
 
 def _time_lived(incarnation: IncarnationRecord, quiet: Span) -> int:

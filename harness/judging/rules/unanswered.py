@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed
 
+from ...steps import Step
 from ...verdict import Cause
 from .objections import Charge, Doubt, Finding, Silence, seconds
 
@@ -31,6 +32,6 @@ def judge_unanswered(facts: Facts) -> Iterator[Finding]:
         yield Doubt(
             Cause.DID_NOT_SERVE,
             f"Nobody could acquire {locks} in the last {seconds(lost.end - lost.start)}, although the "
-            "clients had released their locks and closed their connections. If a lock may outlive its "
-            "client for longer, raise `recovery` to a third of that time.",
+            "clients had released their locks and closed their connections.",
+            Step("if a lock may outlive its client for longer, raise `recovery` to a third of that time"),
         )

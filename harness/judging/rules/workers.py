@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed
 
+from ... import steps
 from ...verdict import Cause
 from .objections import Charge, Doubt, Finding, Silence, seconds
 from .thresholds import MIN_JOBS_OF_OTHERS
@@ -53,6 +54,12 @@ def judge_workers(facts: Facts) -> list[Finding]:
     # If no worker ends any job, the idle ones have not just lost the jobs to faster ones.
     had_a_turn = by_others >= MIN_JOBS_OF_OTHERS or (by_others == 0 and had_work)
     if not had_a_turn or facts.now - max(since, facts.horizon) < facts.job_timeout:
-        return [Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little evidence to call it a violation.")]
+        return [
+            Doubt(
+                Cause.DID_NOT_SERVE,
+                f"{summary} That is too little evidence to call it a violation.",
+                steps.MORE_TIME,
+            )
+        ]
     violation = Violation("IDLE", summary, {"nodes": idle, "time": last})
     return [Charge(violation, Silence(last, facts.now, idle))]

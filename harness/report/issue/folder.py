@@ -45,8 +45,8 @@ from ...support.kept_secrets import concealed
 from ...support.node_logs import logs_of_run
 from ...support.server_settings import COMPOSE
 from ...support.typed_json import to_json
-from ..real_search import on_ext4
 from ..run_page import kept_verdict
+from ..shrunk_plans import on_ext4
 from ..stored_story import read_story
 from ..story.build import story_of
 from ..text import plural

@@ -29,7 +29,7 @@ from ...faults.trials import TrialCall
 from ...search.real.results import Shrunk
 from ...support.server_settings import COMPOSE, LOAD
 from ...verdict import KINDS
-from ..real_search import what_is_needed, which_files
+from ..shrunk_plans import what_is_needed, which_files
 from ..text import clock, plural, shorten
 from ..witness.view import WitnessEvent, WitnessView, witness_of
 from .escaping import block, code, code_in_table, text, text_in_table

@@ -47,7 +47,8 @@ def incident_sentences(events: RunEvents) -> list[Sentence]:
         if does:
             sentences.append(Sentence(span.begin, INCIDENT, f"{span.id} begins: {does}", {"incident": 1}, -1))
             if span.end is not None:
-                sentences.append(Sentence(span.end, INCIDENT, f"{span.id} ends", {"incident": 1}, -1))
+                order = -2 if span.end > span.begin else -1  # before a fault that begins at that instant
+                sentences.append(Sentence(span.end, INCIDENT, f"{span.id} ends", {"incident": 1}, order))
     return sentences
 
 

@@ -5,6 +5,7 @@ const LATENCY_HEIGHT = 110, RATE_HEIGHT = 34, LANE_HEIGHT = 16, SPACE = 22, BIN_
 const OUTCOMES = ["ok-dot", "fail-dot", "info-dot"], SHAPES = ["\u25cf", "\u25a0", "\u25b2", "\u25c6", "\u25bc"];
 const rateTop = SPACE + LATENCY_HEIGHT + SPACE, lanesTop = rateTop + RATE_HEIGHT + 10;
 const MAX_LABEL_ROWS = 4; // below one lane
+const NARROW_AXIS = 440; // a narrower axis gets the ticks of one this wide, or it would have only the first
 let axisTop = 0, chartsHeight = 0; // they depend on the rows that labels need
 const picture = document.createElement("canvas"); // a cache of everything that doesn't follow the pointer
 let bins = null, pointed = null, drawnFor = "";
@@ -122,7 +123,7 @@ function drawTimeAxis(pen, x, width) {
   pen.strokeStyle = pen.fillStyle = colours.soft; pen.lineWidth = 1;
   pen.fillText("time", 8, axisTop + 12);
   pen.textAlign = "center";
-  for (let place = 0, size = tickSize(axisLength, width - GUTTER); place <= axisLength; place += size) {
+  for (let place = 0, size = tickSize(axisLength, Math.max(width - GUTTER, NARROW_AXIS)); place <= axisLength; place += size) {
     const at = unsqueezed(place), label = at === place ? +(at / 1e6).toPrecision(6) : Math.round(at / 1e6).toLocaleString("en");
     pen.fillRect(x(at), axisTop, 1, 4);
     if (x(at) < width - 20) { pen.fillText(label + " s", x(at), axisTop + 12); }

@@ -1,7 +1,7 @@
 // On a narrow screen a witness's picture scrolls. Begin at the operation that no order explains, or the worst lag.
 function revealWrongAnswers(part) {
   for (const frame of part.querySelectorAll(".scroll:has(.figure)")) {
-    const wrong = frame.querySelector(".figure :is(:is(.bar, .box).stuck, .worst)");
+    const wrong = frame.querySelector(".figure :is(.bar, .box).stuck");
     if (!wrong) continue;
     const box = (wrong.closest("g") ?? wrong).getBoundingClientRect(), view = frame.getBoundingClientRect();
     // If it is wider than the screen, its beginning is shown.

@@ -15,10 +15,12 @@ from msgspec.structs import replace
 from ...errors import UsageError
 from ...migrations.versions import version_of
 from ...store.findings.states import OPEN_STATES
+from ...store.searches import newest_searches
 from ...store.stored_verdict import Conclusion, word_of
 from ...support.documents import typed
 from ..campaign_page import render_campaign_page
 from ..campaign_summary import CampaignSummary, SummarisedFinding
+from ..card.of_campaign import card_of_campaign
 from ..findings import allowing_its_code, state_of
 from ..text import plural
 
@@ -26,9 +28,11 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...store.findings.catalog import Finding
+    from ..card.parts import Card
 
 SUMMARY = "campaigns/*/summary.json"
 MAX_NIGHTS = 60
+WORST_FIRST = ("invalid", "unknown", "missed", "valid")
 NEEDS_ATTENTION = re.compile(r"\d+ findings? needs? attention \([^)]*\)")
 
 
@@ -37,18 +41,48 @@ def campaigns(store: Path, found: Sequence[Finding] = ()) -> list[dict[str, Any]
     rows = []
     for name, document in sorted(_summaries(store).items(), reverse=True):
         conclusion = Conclusion(valid=document["valid"], reason=document["reason"])
+        told = conclusion.reason
         with suppress(UsageError, ValueError):  # its own page says that it is damaged
-            conclusion = as_of_today(typed(CampaignSummary, document), store, found).conclusion
+            summary = as_of_today(typed(CampaignSummary, document), store, found)
+            conclusion = summary.conclusion
+            told = conclusion.reason if conclusion.valid is False else _in_brief(card_of_campaign(summary))
         rows.append(
             {
                 "name": name,
                 "link": f"/campaign/{quote(name)}",
                 "word": word_of(conclusion).lower(),
                 "runs": document["runs"],
-                "reason": conclusion.reason,
+                "reason": told,
+                "plan": _plan_of(name),
             }
         )
     return rows
+
+
+def _plan_of(campaign: str) -> str:
+    """Return the name of a campaign's file, which follows the time in the name of its folder."""
+    return campaign.split("-", 5)[-1]
+
+
+def _in_brief(card: Card) -> str:
+    return " ".join([card.headline, *card.texts("why")])
+
+
+def newest_results(store: Path, found: Sequence[Finding]) -> list[dict[str, Any]]:
+    """Return a row for the newest night of each plan and the newest search of each test, the worst first."""
+    nights: dict[str, dict[str, Any]] = {}
+    for night in campaigns(store, found):
+        nights.setdefault(night["plan"], {**night, "what": f"The last campaign of {night['plan']}"})
+    searches = [
+        {
+            "what": f"The last search of {search.system}, {search.ended[:16].replace('T', ' ')}",
+            "link": "",
+            "word": word_of(search).lower(),
+            "reason": search.reason,
+        }
+        for search in newest_searches(store)
+    ]
+    return sorted([*nights.values(), *searches], key=lambda row: WORST_FIRST.index(row["word"]))
 
 
 def as_of_today(summary: CampaignSummary, store: Path, found: Sequence[Finding]) -> CampaignSummary:
@@ -87,7 +121,7 @@ def _finding_today(
     if now is None:
         return then
     then = replace(then, command=now.command, allow=tuple(allowing_its_code(now)))
-    if now.state == then.state:
+    if now.state == then.state and now.state not in ("known", "overdue"):  # whose mark may have changed
         return then
     return replace(
         then, state=now.state, told=state_of(now), wanting=then.is_failing and now.state in OPEN_STATES
@@ -109,7 +143,7 @@ def nights_by_plan(store: Path) -> dict[str, list[dict[str, Any]]]:
                 "failed": sum(test.invalid for test in summary.tests),
                 "changes": Counter(finding.change for finding in summary.findings),
             }
-            plans.setdefault(name.split("-", 5)[-1], []).append(night)
+            plans.setdefault(_plan_of(name), []).append(night)
     return {plan: nights[-MAX_NIGHTS:] for plan, nights in plans.items()}
 
 

@@ -37,7 +37,7 @@ from ..pages import render
 from ..run_page import report_page
 from ..runs import NOT_PASSED, describe, differences, verdict_of, what
 from ..trends import draw_nights, draw_trends
-from .campaigns import campaign_page, campaigns, nights_by_plan
+from .campaigns import campaign_page, campaigns, newest_results, nights_by_plan
 from .run_links import OwnPage, with_links
 
 if TYPE_CHECKING:
@@ -170,7 +170,7 @@ class Site:
             failures=[self._row(index, each) for each in failures],
             found=[finding_row(each) for each in found],
             trouble=trouble,
-            last_night=next(iter(campaigns(self.store, all_found)), None),
+            results=newest_results(self.store, all_found),
             more_findings=len(all_found) - len(found),
         )
 

@@ -26,16 +26,15 @@ from splitbrain.histories.clock import SECOND, origin_of
 from splitbrain.histories.history import LAST
 
 from ...analysis.file_context import HistoryFile
-from ...store.stored_verdict import Context, StoredFault, StoredVerdict, word_of
-from ...verdict import BEFORE_ANY_FAULT
-from ..explanation import paragraph, where_the_proof_is
+from ...store.stored_verdict import Context, StoredFault, StoredVerdict
+from ..card.of_run import UNDECIDED, card_of
+from ..explanation import where_the_proof_is
 from ..history_data import MICROSECOND, history_data, key_text, unread_text
 from ..lag_plot import draw_lags
 from ..pages import for_script, render
 from ..run_timeline import lanes, notes_data
 from ..story.build import story_of
 from ..text import clock, plural, printable
-from ..verdict import UNDECIDED
 from .further import anomalies_of, lost_rows, prefix_of
 from .graph import draw_graph, draw_side_notes
 from .links import with_links
@@ -50,6 +49,7 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
 
     from ...store.evidence import StoredViolation
+    from ..card.parts import Card
     from ..history_data import FaultSpan
 
 
@@ -105,7 +105,7 @@ def render_page(verdict: StoredVerdict, history: History, proof: Mapping[str, An
     """Return the page of a verdict on a history; `proof` is the certificate of a valid one."""
     parts = common_parts(verdict, history, proof, with_charts=True)
     hint = where_the_proof_is(verdict) if verdict.valid != "unknown" else ""
-    remarks = [printable(remark) for remark in dict.fromkeys([*history.notes, *verdict.remarks])]
+    remarks = [printable(remark) for remark in dict.fromkeys(history.notes) if remark not in verdict.remarks]
     return render("witness.html", **parts, proof=hint, remarks=remarks, facts=list(_facts(verdict, history)))
 
 
@@ -115,6 +115,7 @@ def common_parts(
     proof: Mapping[str, Any] | None = None,
     more: Mapping[str, Any] | None = None,
     *,
+    card: Card | None = None,
     with_charts: bool = False,
 ) -> dict[str, Any]:
     """Return the template variables that the pages of a run and of a history file share.
@@ -143,7 +144,7 @@ def common_parts(
     longest_valid_prefix = prefix_of(violations[0], verdict, history, proof) if violations else None
     timeline = _timeline_parts(verdict, file, sections, proof, more or {}, with_charts=with_charts)
     return {
-        **_heading_parts(verdict, sections),
+        **_heading_parts(verdict, card or card_of(verdict)),
         # For `violations.html`.
         "violations": sections,
         "hidden": [printable(each.summary) for number, each in enumerate(violations) if number not in chosen],
@@ -200,33 +201,16 @@ def _with_unread_fields(row: OperationRow, history: History) -> OperationRow:
     return replace(row, unread=unread_text(history, index))
 
 
-def _heading_parts(verdict: StoredVerdict, sections: Sequence[Section]) -> dict[str, Any]:
+def _heading_parts(verdict: StoredVerdict, card: Card) -> dict[str, Any]:
     """Return what the templates need for the top of the page."""
-    word = word_of(verdict)
     source = printable(str(verdict.file or verdict.run or "a history"))
-    is_of_a_test = verdict.run is not None or verdict.context.logs is not None
-    first = sections[0].witness if sections else None
     return {
-        "title": f"{word.capitalize()}: {source}",
-        "heading": printable(verdict.title) if is_of_a_test else "",
+        "title": f"{card.word.capitalize()}: {source}",
+        "card": card,
         "real_story": story_of(verdict),
-        "word": word,
+        "word": card.word,
         "source": source,
-        "paragraph": _lead(verdict, first),
-        "where": first.where if first else "",
     }
-
-
-def _lead(verdict: StoredVerdict, first: WitnessView | None) -> str:
-    """Return the page's first paragraph: the summary of the first violation, or else of the verdict.
-
-    If the reason says that another violation came before any fault, that sentence is kept. A reader must not
-    blame the faults if the system fails without them.
-    """
-    if first is None:
-        return printable(paragraph(verdict, with_proof=False))
-    _, words, earlier = verdict.reason.partition(f" {BEFORE_ANY_FAULT}")
-    return first.summary + printable(words + earlier)
 
 
 def _timeline_parts(

@@ -5,6 +5,7 @@ An active fault is not claimed to be the cause: `splitbrain shrink` finds the fa
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.checkers.values import listed
@@ -41,9 +42,9 @@ class FaultWindow(NamedTuple):
     @classmethod
     def of(cls, fault: StoredFault) -> FaultWindow:
         """Read an entry of a verdict's `context`."""
-        text = f"{fault.fault} ({fault.effect})" if fault.effect else fault.fault
-        name = printable(fault.fault)
-        down = fault.down
+        text = f"{fault.title} ({fault.effect})" if fault.effect else fault.title
+        name = printable(fault.title)
+        down = fault.stopped
         return cls(name, fault.nodes, printable(text), fault.began, fault.ended, down, fault.is_step)
 
     def is_on(self, begin: float, end: float) -> bool:
@@ -97,13 +98,16 @@ def where_and_when(
     last = named[0] if named else max(timed, key=_end)
     moment = _end(last)
     if named or last.says or last.position is None:
-        sentence = _happened(last)
+        sentence = re.sub("^(?=the |transaction )t", "T", _happened(last))
         under = _faults_at(last, events, faults or ())
     else:
         begin = min(each.time or 0.0 for each in timed)
         nodes = sorted({each.node for each in timed} - {""})
-        on = f" on {listed(nodes)}" if nodes else ""
-        sentence = f"These operations ran{on} from {clock(begin)} to {clock(moment)}"
+        is_known = all(each.is_from_its_node or each.position is None for each in timed)
+        ran = "ran"
+        if nodes:
+            ran = f"ran on {listed(nodes)}" if is_known else f"were sent to {listed(nodes)}, and ran"
+        sentence = f"These operations {ran} from {clock(begin)} to {clock(moment)}"
         under = _faults_then(begin, moment, nodes, events, faults or ())
     if faults is None:
         return (f"{sentence}." if last.node else ""), moment
@@ -123,7 +127,7 @@ def _earlier_answer(event: WitnessEvent, faults: Sequence[FaultWindow]) -> str:
     with "which the client heard at".
     """
     stops = (fault for fault in faults if event.node in fault.down)
-    event = event._replace(node=event.node or "the system")
+    event = event if event.node else event._replace(node="the system", is_from_its_node=True)
     if event.complete is not None and any((event.time or 0.0) <= stop.began <= _end(event) for stop in stops):
         return _happened(event, ", which the client heard at")
     return _happened(event)
@@ -138,7 +142,7 @@ def _faults_at(event: WitnessEvent, events: Sequence[WitnessEvent], faults: Sequ
     moment = _end(event)
     acted = event.complete is not None or (event.position is None and bool(event.label))
     stops = [each for each in faults if event.node in each.down and each.is_on(event.time or 0.0, moment)]
-    if not acted or not stops:
+    if not acted or not stops or (event.position is not None and not event.is_from_its_node):
         return _faults_then(moment, moment, [event.node], events, faults)
     stop = stops[-1]
     others = [each for each in faults if each not in stops]
@@ -210,6 +214,8 @@ def _happened(event: WitnessEvent, heard: str = " at") -> str:
         name = f"transaction {event.position}"
     if event.complete is None or event.failed:
         return f"A client sent {name}{event.node and ' to '}{event.node} {at}"
+    if event.node and not event.is_from_its_node:
+        return f"{name}, sent to {event.node}, was answered{heard} {clock(_end(event))}"
     return f"{event.node or 'The system'} answered {name}{heard} {clock(_end(event))}"
 
 

@@ -184,3 +184,5 @@ class RealVerdict(ManyRuns, frozen=True, kw_only=True):
     undecided: UndecidedRealRuns
     coverage: RealCoverage
     next_seed: int | None
+    longest_outage: str = ""
+    """That one of the `remarks` which tells of the longest outage of a run that passed."""

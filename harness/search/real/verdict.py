@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from ... import steps
 from ...faults.base import not_promised
 from ...judging.conclusion.summary import Summary, about_known, about_longest_outage, conclude_runs
 from ...judging.conclusion.tally import by_reason
@@ -83,6 +84,7 @@ def verdict_of(
             *(remarks_on_variations(space) if summary.valid is True else ()),
             *progress.optional.remarks,
         ),
+        longest_outage=outage,
         undecided=_undecided(progress),
         coverage=_coverage(space, progress),
         next_seed=max((case_run.case.seed + 1 for case_run in progress.case_runs), default=None),
@@ -131,11 +133,11 @@ def _conclude(space: RealSpace, progress: Progress, is_known: Callable[[str], bo
     lacking += lacking_essentials(space, [case_run.result for case_run in _valid(progress)], impossible)
     if lacking:
         found = "No other violation" if tally.findings else "No violation"
-        advice = "Give the search more time with --time-limit."
         doubts.append(
             Doubt(
                 Cause.TESTED_TOO_LITTLE,
-                f"{found} in {runs}, but no run that passed had {', nor '.join(lacking)}. {advice}",
+                f"{found} in {runs}, but no run that passed had {', nor '.join(lacking)}.",
+                steps.MORE_TIME,
             )
         )
     unknown = f", {len(tally.undecided)} of them inconclusive" if tally.undecided else ""

@@ -33,6 +33,7 @@ from ...errors import UsageError
 from ...judging.signatures import read_shrunk
 from ...runner.signals import noticing_interrupts
 from ...spec.record import stored_record
+from ...steps import Step, Then
 from ...store.directory import RunDirectory
 from ...store.findings.fingerprint import nearest, title_of_run
 from ...store.findings.shapes import SIGNATURE, blamed_in, grouped_shape
@@ -60,6 +61,10 @@ NOT_ON_ITS_HOSTS = (
     "But it was seen on SSH hosts, so passes on this machine don't show that it is gone. To try a fix here, "
     "replay a run that has failed here."
 )
+STEPS = {
+    "unchanged": Step("fix the bug, and replay it again"),
+    "undecided": Step("replay it for longer", Then.LONGER),
+}
 
 
 class Answer(NamedTuple):
@@ -231,7 +236,9 @@ class _Repetitions:
         if not has_failed and (self.aims.passes or self.aims.removed):
             reason += f" {self._describe_aims()}"
         valid = "unknown" if result in ("unchanged", "undecided") else verdict.valid
-        return Answer(now, replace(verdict, valid=valid, reason=reason))
+        return Answer(
+            now, replace(verdict, valid=valid, reason=reason, steps=[*filter(None, [STEPS.get(result)])])
+        )
 
     def _explain(self, result: Result, now: Rate, verdict: Verdict, aim: Aim | None) -> str:
         showed = f"showed in {now} runs, before in {self._before}"

@@ -30,6 +30,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from msgspec import structs
 
+from ... import steps
 from ...faults.plan import Plan
 from ...judging.conclusion.summary import conclude_runs
 from ...judging.conclusion.tally import Tally
@@ -43,6 +44,7 @@ from ...simulation.repetition import Repetition, repeat, verdict_of
 from ...simulation.run_result import functions_of
 from ...simulation.simulate import SimulatedOutcome, simulate
 from ...spec.resolve import resolve
+from ...steps import Step, Then
 from ...store.run_journals import RunResult
 from ...verdict import Cause, Verdict
 from .neighbours import Neighbourhood, Variation
@@ -74,6 +76,7 @@ AIMED_SHARE = 0.2
 """The share of new variations in which crashes wait for an answer."""
 BEST_RUNS_KEPT = 8
 """Number of best runs that are varied further."""
+SEARCH_ANEW = Step("search for the failure anew", Then.SEARCH)
 
 
 @dataclass(frozen=True)
@@ -104,8 +107,7 @@ class Regression:
         if self.shown.same and self.result == "not reached":
             return (
                 "The run went exactly as it did when it failed, and it can no longer decide the check that "
-                "failed then. If `recovery` was raised, the run is too short for that: use "
-                "`splitbrain explore`."
+                "failed then. If `recovery` was raised, the run is too short for that."
             )
         if self.shown.same or (self.runs == 1 and self.result == "reproduced"):
             return ""
@@ -124,8 +126,7 @@ class Regression:
         lacked += f" and lacked {', '.join(self.missing)}" if self.missing else ""
         return (
             "Nothing failed, but too few runs resembled the recorded one to call the failure gone: "
-            f"{sentence}{lacked}. That needs {MIN_PASSING_RUNS} runs with {MIN_PASSING_SEEDS} seeds; "
-            "allow more time, or use `splitbrain explore`."
+            f"{sentence}{lacked}. That needs {MIN_PASSING_RUNS} runs with {MIN_PASSING_SEEDS} seeds."
         )
 
     @property
@@ -135,13 +136,13 @@ class Regression:
         if self.result == "reproduced" or not self.sentence:
             return replace(verdict, remarks=[*verdict.remarks, *filter(None, [self.sentence])])
         if self.result == "not reached":
-            return replace(verdict, valid="unknown", reason=self.sentence)
+            return replace(verdict, valid="unknown", reason=self.sentence, steps=[SEARCH_ANEW])
         if self.seeded:
             sentence = (
                 f"{self.runs} runs passed although the seeded bug {self.seeded[0]} was on, so this replay "
                 "file no longer triggers it."
             )
-            return replace(verdict, valid="unknown", reason=sentence)
+            return replace(verdict, valid="unknown", reason=sentence, steps=[SEARCH_ANEW])
         passed = self.sentence
         if any(check.valid is not True for check in self.passed_checks):
             passed += (
@@ -150,10 +151,18 @@ class Regression:
             )
         # A larger run would not mend a property that raised.
         raised = [
-            Doubt(Cause.SET_UP, check.reason) for check in self.passed_checks if check.cause == Cause.SET_UP
+            Doubt(Cause.SET_UP, check.reason, steps.CORRECT_IT)
+            for check in self.passed_checks
+            if check.cause == Cause.SET_UP
         ]
         summary = conclude_runs(self.tally, passed=passed, doubts=raised)
-        return replace(verdict, valid=summary.valid, reason=summary.reason, checks=self.passed_checks)
+        return replace(
+            verdict,
+            valid=summary.valid,
+            reason=summary.reason,
+            steps=[doubt.step for doubt in summary.doubts[:1]],
+            checks=self.passed_checks,
+        )
 
     def to_json(self) -> dict[str, Any]:
         """Return what `--json` prints as `regression`."""

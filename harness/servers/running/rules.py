@@ -41,6 +41,7 @@ from ...judging.rules.thresholds import (
     SETTLE,
     STALL_FACTOR,
 )
+from ...steps import Step
 from ...verdict import Cause
 
 if TYPE_CHECKING:
@@ -116,7 +117,11 @@ def judge_endpoints(facts: Facts) -> Iterator[Doubt]:
     if broken:
         errors = commonest_errors(attempt.error for track in broken.values() for attempt in track)
         usual = f" The commonest error: {errors[0][0]}." if errors else ""
-        yield Doubt(Cause.DID_NOT_SERVE, f"No operation was ever served by {listed(list(broken))}.{usual}")
+        yield Doubt(
+            Cause.DID_NOT_SERVE,
+            f"No operation was ever served by {listed(list(broken))}.{usual}",
+            Step("make that endpoint serve, or leave it out of --at"),
+        )
 
 
 def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
@@ -131,12 +136,16 @@ def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
         and all(each.evidence.get("lags") for each in check.violations)
     ):
         return check
-    reason = (
-        f"A replica lags, and had not caught up after {facts.system.recovery:g} s; to wait longer, "
-        f"add --recovery S. {check.reason}"
-    )
+    reason = f"A replica lags, and had not caught up after {facts.system.recovery:g} s. {check.reason}"
+    wait = Step("wait for longer", options=("--recovery", f"{3 * facts.system.recovery:g}"))
     return replace(
-        check, valid="unknown", reason=reason, violations=(), certificate=None, cause=Cause.NOT_DECIDED
+        check,
+        valid="unknown",
+        reason=reason,
+        violations=(),
+        certificate=None,
+        cause=Cause.NOT_DECIDED,
+        steps=[wait],
     )
 
 

@@ -9,9 +9,13 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import asdict, replace
 
+from ...report.card.commands import Typed
+from ...report.card.of_search import card_of_runs
+from ...report.card.parts import WARNING, Card, rows_of, with_warnings_first
+from ...report.card.text import as_text as card_as_text
+from ...report.card.text import command_line, indented
 from ...report.pages import render
 from ...report.text import GAP, plural, printable, terminal_width, wrap
-from ...report.verdict import command_line, headline, indented, joined
 from ...store.directory import RunDirectory, is_run
 from ...store.stored_verdict import word_of
 from ..grid import RIVAL_PLACES
@@ -34,25 +38,28 @@ LEGEND = {
 }
 
 
-def render_sweep(verdict: SweepVerdict) -> str:
-    """Return the verdict as text."""
+def card_of_sweep(verdict: SweepVerdict, asked: Typed | None = None) -> Card:
+    """Return the card of a sweep. `asked` is the command that has started it."""
+    asked = asked or Typed(("explore", verdict.system), (("--sweep",),))
+    card = card_of_runs(replace(verdict, reason=brief_heading(verdict.reason)), asked, verdict.seconds)
+    rows = [
+        *card.rows,
+        *rows_of(WARNING if verdict.valid is True else "note", map(brief_heading, verdict.remarks)),
+        *rows_of("found", [violation.summary for violation in verdict.violations]),
+        *rows_of("runs", [f"{verdict.runs:,} in {verdict.seconds:.0f} s"]),
+    ]
+    places = [*rows_of("steps", verdict.learned_from[-1:]), *rows_of("page", [verdict.page])]
+    return with_warnings_first(card._replace(rows=rows, places=places))
+
+
+def render_sweep(verdict: SweepVerdict, asked: Typed | None = None) -> str:
+    """Return the verdict as text, with its grid and the messages of each finding."""
     width = terminal_width()
-    remarks = [line for remark in verdict.remarks for line in wrap(brief_heading(remark), width, GAP)]
+    card = card_of_sweep(verdict, asked)
+    card = card._replace(rows=[row for row in card.rows if row.label != "found"])  # each has a section
     findings = [_finding(violation, width) for violation in verdict.violations]
-    effort = f"{plural(verdict.runs, 'run')} in {verdict.seconds:.0f} s."
-    return joined(
-        [
-            [*headline(replace(verdict, reason=brief_heading(verdict.reason)), width), *remarks],
-            _grid(verdict, width),
-            _not_struck(verdict.messages, width),
-            *findings,
-            [
-                effort,
-                *(f"steps:  {run}" for run in verdict.learned_from[-1:]),
-                f"page:   {verdict.page}",
-            ],
-        ]
-    )
+    appendix = [_grid(verdict, width), _not_struck(verdict.messages, width), *findings]
+    return card_as_text(card, width=width, appendix=appendix)
 
 
 def render_sweep_page(verdict: SweepVerdict) -> str:

@@ -159,7 +159,7 @@ def test_a_file_without_a_clock_is_not_told_or_drawn_in_an_order(tmp_path, capsy
     (file := tmp_path / "sessions.edn").write_text("".join(lines))
     assert main(["check", str(file)]) == 1
     printed = capsys.readouterr().out
-    assert printed.startswith("INVALID  G-nonadjacent")
+    assert "G-nonadjacent" in printed.partition("\n")[0]
     assert "|-" not in printed
 
 

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from splitbrain.backends.sim.environment import EVEN, Disk, Environment
 from splitbrain.backends.sim.overrides import Address, Override
 from splitbrain.faults.plan import Plan, PlannedFault
-from splitbrain.report.explore import extent_in_words
+from splitbrain.report.card.of_search import extent_in_words
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.explore import explore
 from splitbrain.search.extent import Extent
@@ -167,7 +167,5 @@ def test_states_are_not_counted_where_the_nodes_write_a_single_kind_of_note():
         search = explore(Task(system, (), Limits(), sample=0), seeds=2)
         return extent_in_words(search.extent.reached(search.task.space().described))
 
-    assert "call `self.note(...)`" in extent(
-        f"{Path(__file__).parents[2] / 'simulation/flawed.py'}:Unreadable"
-    )
+    assert "not measured" in extent(f"{Path(__file__).parents[2] / 'simulation/flawed.py'}:Unreadable")
     assert "distinct states" in extent("paxos")
