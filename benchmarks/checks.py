@@ -13,7 +13,7 @@ Each seed gives one history, which is checked once. A time is the processor time
 other work on the machine changes it only by slowing the cores down. A check that reaches `--limit` is
 undecided. Once most seeds of a row are, Porcupine is spared the others.
 
-`--porcupine` is a program around that library. It takes `MODEL FILE`, and exits with 0 for a valid history
+`--porcupine` is the program of `porcupine/`. It takes `MODEL FILE`, and exits with 0 for a valid history
 and 1 for an invalid one. It runs right after each of our checks.
 
 Exit code 1 if a correct store's history is called invalid, or if the two tools contradict each other.

@@ -5,8 +5,7 @@
 
 The history is that of a correct key-value store with five clients. The commands run in turn, and each figure
 is the least of the rounds. A row of Python gives the time of the call, as a ratio to the same call with a
-file. `--porcupine` is a program around that library which takes FILE, a JSON array of its operations with the
-inputs `set` and `get`. Exit code 1 if a check does not pass.
+file. `--porcupine` is the program of `porcupine/`. Exit code 1 if a check does not pass.
 """
 
 from __future__ import annotations

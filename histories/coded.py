@@ -12,12 +12,11 @@ its values once it is made.
 
 from __future__ import annotations
 
-from array import array
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Sequence
-from functools import cached_property
-from itertools import accumulate, count
-from operator import eq
+from functools import cached_property, partial
+from itertools import accumulate, compress, count, repeat
+from operator import eq, is_, is_not, truth
 from types import NoneType
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
@@ -35,14 +34,17 @@ from .columns import (
     run_starts,
     zeros,
 )
+from .integers import Integers
 
 if TYPE_CHECKING:
+    from array import array
     from collections.abc import Callable, Hashable, Iterable, Iterator
 
 Value = TypeVar("Value")
 Made = TypeVar("Made")
 NOWHERE = -1
 """In place of the number of a cell: there is none."""
+MIN_UNIQUE = 300
 NEVER_EQUAL = frozenset({str, int, NoneType})
 """Types whose values are equal only if they are the same, unlike 1, 1.0 and True."""
 
@@ -56,19 +58,26 @@ class Coded(Sequence[Value]):
         self.is_compact = is_compact
 
     @staticmethod
-    def of(cells: Sequence[Made]) -> Coded[Made]:
-        """Return any cells, with one code for equal texts, integers or flags."""
-        keys = keys_of(cells)
+    def of(cells: Sequence[Made], kinds: set[type] | None = None) -> Coded[Made]:
+        """Return any cells, with one code for equal texts, integers or flags. `kinds` are their types."""
+        kinds = kinds or set(map(type, cells))
+        if int in kinds and kinds <= {int, NoneType} and (integers := Integers.exactly(cells, kinds)):
+            if hardly_repeat(cells):
+                return Coded.apart(integers)
+            codes, firsts = number_rows(integers.numbers)
+            return Coded(codes, integers.at(firsts), is_compact=True)
+        keys = keys_of(cells, kinds)
         return Coded.apart(cells) if isinstance(keys, range) else Coded.by_keys(cells, keys)
 
     @staticmethod
     def by_keys(cells: Sequence[Made], keys: Sequence[Any]) -> Coded[Made]:
         """Return some cells with one code for those whose keys are equal."""
-        codes = dict(zip(dict.fromkeys(keys), count()))
+        codes: dict[Any, int] = defaultdict(count().__next__)
+        found = list(map(codes.__getitem__, keys))
         if len(codes) == len(cells):
             return Coded.apart(cells)
         values = codes if keys is cells else dict(zip(keys, cells, strict=True)).values()
-        numbers = column([*map(codes.__getitem__, keys)]) if len(codes) > 1 else zeros(len(cells))
+        numbers = column(found) if len(codes) > 1 else zeros(len(cells))
         return Coded(numbers, list(values), is_compact=True)
 
     @staticmethod
@@ -81,10 +90,10 @@ class Coded(Sequence[Value]):
         return Coded(zeros(length), [value] if length else [], is_compact=True)
 
     @staticmethod
-    def merged(length: int, parts: Iterable[tuple[Column, Coded[Any]]]) -> Coded[Any]:
-        """Return a column with the cells of each part at its places, and None at all others."""
+    def merged(length: int, parts: Iterable[tuple[Column, Coded[Any]]], blank: Any = None) -> Coded[Any]:
+        """Return a column with the cells of each part at its places, and `blank` at all others."""
         codes = zeros(length)
-        values: list[Any] = [None]
+        values = [blank]
         for places, part in parts:
             cells = part.compact()
             put(codes, places, cells.codes, len(values))
@@ -95,6 +104,8 @@ class Coded(Sequence[Value]):
         return len(self.codes)
 
     def __iter__(self) -> Iterator[Value]:
+        if isinstance(self.values, Integers):
+            return iter(self.values.at(self.codes))
         return map(self.values.__getitem__, self.codes)
 
     @overload
@@ -118,7 +129,9 @@ class Coded(Sequence[Value]):
         if self.is_compact:
             return self
         codes, firsts = number_rows(self.codes)
-        return Coded(codes, list(map(self.values.__getitem__, picked(self.codes, firsts))), is_compact=True)
+        used = Coded(picked(self.codes, firsts), self.values)
+        values = self.values.at(used.codes) if isinstance(self.values, Integers) else list(used)
+        return Coded(codes, values, is_compact=True)
 
     def distinct(self) -> Sequence[Value]:
         """Return the value of each code that is in use, in the order of the cells."""
@@ -131,7 +144,9 @@ class Coded(Sequence[Value]):
     @cached_property
     def kinds(self) -> set[type]:
         """The types of the cells."""
-        return {int} if isinstance(self.values, array) and self else set(map(type, self.distinct()))
+        is_part = isinstance(self.values, Integers) and not self.is_compact
+        values = self.packed() if is_part else self.distinct()
+        return kinds_of(values)
 
     def at(self, places: Column) -> Coded[Value]:
         if len(self.values) == 1:
@@ -146,9 +161,24 @@ class Coded(Sequence[Value]):
             return self.at(places)
         return Coded.merged(len(places), [(known, self.at(picked(places, known)))])
 
+    def replaced(self, places: Column, value: Any) -> Coded[Any]:
+        """Return the column with one value at some places."""
+        if not places:
+            return self
+        values: Any = Integers() if isinstance(self.values, Integers) else []
+        values.extend(self.values)
+        values.extend([value])
+        codes = column(self.codes)
+        put(codes, places, zeros(len(places)), len(self.values))
+        return Coded(codes, values)
+
     def map(self, rule: Callable[[Value], Made]) -> Coded[Made]:
         cells = self.compact()
         return Coded(cells.codes, list(map(rule, cells.values)), is_compact=True)
+
+    def places_of_kind(self, kind: type) -> array[int]:
+        """Return where the values of one type stand in `values`."""
+        return column(compress(count(), map(is_, map(type, self.values), repeat(kind))))
 
     def classify(self, rule: Callable[[Value], Made]) -> Coded[Made]:
         """Return what `map` does, but with one code for equal results."""
@@ -167,7 +197,7 @@ class Coded(Sequence[Value]):
     def where(self, test: Callable[[Value], object]) -> array[int]:
         """Return the places of the cells that pass a test."""
         cells = self.compact()
-        passes = column([*map(bool, map(test, cells.values))])
+        passes = column([*map(truth, map(test, cells.values))])
         return places_from(picked(passes, cells.codes), 1) if any(passes) else column(())
 
     def counts(self) -> Counter[Value]:
@@ -187,17 +217,32 @@ class Coded(Sequence[Value]):
 
     def integers(self: Coded[int]) -> array[int]:
         """Return cells that are integers of 64 bits as a column for kernels."""
-        cells = self if isinstance(self.values, array) else self.compact()
+        cells = self.compact()
         return picked(column(cells.values), cells.codes)
 
+    def packed(self) -> Integers:
+        """Return the cells in a new list that kernels can read."""
+        cells = self if isinstance(self.values, Integers) else self.compact()
+        return Integers.of(cells.values).at(cells.codes)
 
-def keys_of(cells: Sequence[Any]) -> Sequence[Hashable]:
+
+def hardly_repeat(cells: Sequence[Hashable]) -> bool:
+    """Return whether the first cells nearly all differ, as times and ids do, which need no lookup."""
+    return len(set(cells[:MIN_UNIQUE])) >= MIN_UNIQUE - MIN_UNIQUE // 20
+
+
+def kinds_of(values: Sequence[Any]) -> set[type]:
+    """Return the types of some values, which `Integers` and `Dates` know without a look at each."""
+    return getattr(values, "kinds", None) or set(map(type, values))
+
+
+def keys_of(cells: Sequence[Any], kinds: set[type] | None = None) -> Sequence[Hashable]:
     """Return stand-ins that are equal for cells that may share a code.
 
     A list or a float shares none, and cells that are all like that get a range. A class says with
     `is_shared` that its equal objects may share one.
     """
-    kinds = set(map(type, cells))
+    kinds = kinds or set(map(type, cells))
     shared = {kind for kind in kinds if kind in NEVER_EQUAL or hasattr(kind, "is_shared")}
     if kinds <= shared or (kinds - shared == {bool} and int not in kinds):
         return cells
@@ -226,12 +271,8 @@ def together(*columns: Coded[Any]) -> Coded[tuple[Any, ...]]:
     return combined(lambda *cells: cells, *columns)
 
 
-def is_none(value: Any) -> bool:
-    return value is None
-
-
-def is_given(value: Any) -> bool:
-    return value is not None
+is_none: Callable[[Any], bool] = partial(is_, None)
+is_given: Callable[[Any], bool] = partial(is_not, None)
 
 
 def first_given(

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import mmap
+import struct
 from array import array
 from collections.abc import MutableSequence, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeAlias, cast
 
 from splitbrain.kernels.runtime import kernel, part
@@ -33,6 +35,9 @@ def column(values: Iterable[int]) -> array[int]:
         copy = array("q")
         copy.frombytes(values.cast("B"))
         return copy
+    if type(values) is list and len(values) > _FEW:
+        with suppress(struct.error):  # `array` raises the usual errors, but is three times as slow
+            return array("q", struct.Struct(f"{len(values)}q").pack(*values))
     return array("q", values)
 
 
@@ -118,6 +123,12 @@ def put(target: Column, places: Column, values: Column, offset: int) -> None:
         target[places[at]] = values[at] + offset
 
 
+@kernel
+def add_to(target: Column, values: Column) -> None:
+    for at in range(len(target)):
+        target[at] += values[at]
+
+
 @part
 def first_from(rising: Column, begin: int, end: int, bound: int) -> int:
     """Return the first index from `begin` on whose value is at least `bound`, or `end`."""
@@ -145,11 +156,12 @@ def run_starts(values: Column) -> Column:
 @kernel
 def in_runs(starts: Column, firsts: Column, places: Column) -> Column:
     """Return the numbers at some places of runs, which are given by their starts and their first numbers."""
-    found = zeros(len(places))
-    for at in range(len(places)):
-        run = first_from(starts, 0, len(starts), places[at] + 1) - 1
-        found[at] = firsts[run] + places[at] - starts[run]
-    return found
+    every = zeros(largest(places, 0) + 1)
+    run = 0
+    for place in range(len(every) if len(starts) else 0):
+        run += run + 1 < len(starts) and starts[run + 1] == place
+        every[place] = firsts[run] + place - starts[run]
+    return at_places(every, places)
 
 
 @kernel
@@ -173,6 +185,29 @@ def places_in_order(values: Column) -> array[int]:
     places = column(counting(len(values)))
     sort_by(values, places)
     return places
+
+
+def sort_times(values: Column, places: Column) -> None:
+    """Do what `sort_by` does, but sooner if most values are near their places, as the times of a log are."""
+    if not _sort_nearby(values, places):
+        sort_by(values, places)
+
+
+@kernel
+def _sort_nearby(values: Column, places: Column) -> bool:
+    """Sort by insertion, but give up if that takes too many moves."""
+    moves = 0
+    for end in range(1, len(places)):
+        place = places[end]
+        hole = end
+        while hole > 0 and values[places[hole - 1]] > values[place]:
+            places[hole] = places[hole - 1]
+            hole -= 1
+        places[hole] = place
+        moves += end - hole
+        if moves > _FEW * end + len(places):
+            return False
+    return True
 
 
 @kernel

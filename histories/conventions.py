@@ -31,6 +31,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import answers
+from .coded import Coded
 from .errors import Convention, DoubtfulConvention, DroppedResults
 from .history import FAIL, INFO, OK, Draft
 from .keys import COMPARE_AND_SET, identity, whole
@@ -323,11 +324,9 @@ def _answered(draft: Draft, number: int) -> _Answered:
     Both lists are empty if any result just repeats its operation's argument.
     """
     found = _Answered([], [])
-    for index, (f, status) in enumerate(zip(draft.f, draft.status, strict=True)):
-        if f == number and status == OK:
-            answer = draft.results[index]
-            if answer is None:
-                continue
+    own = Coded(draft.f, range(len(draft.functions))).where(number.__eq__)
+    for index in own:
+        if (answer := draft.results[index]) is not None and draft.status[index] == OK:
             if identity(answer) == identity(draft.values[index]):
                 return _Answered([], [])
             found.indices.append(index)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
-from array import array
 from typing import TYPE_CHECKING
+
+from .columns import column, picked
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -38,7 +39,7 @@ def use_usual_names(draft: Draft, data_types: Collection[Collection[str]]) -> st
     if ours is None:
         return ""
     draft.functions = list(dict.fromkeys(ours))
-    draft.f = array("q", (draft.functions.index(ours[number]) for number in draft.f))
+    draft.f = picked(column(map(draft.functions.index, ours)), draft.f)
     told = ", ".join(
         f"{name} as {own}{' of the negative' * (_plain(name) in DECREMENTS)}"
         for name, own in zip(theirs, ours, strict=True)

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from .columns import picked
+
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from .columns import Column
 
@@ -51,3 +53,10 @@ class Tabled(list[Any]):
     clear = _forgetting(list.clear)
     reverse = _forgetting(list.reverse)
     sort = _forgetting(list.sort)
+
+
+def at_places(values: Sequence[Any], places: Column) -> list[Any]:
+    """Return some elements of a list, with their table if it has one."""
+    if isinstance(values, Tabled) and values.table is not None:
+        return Tabled.of(values.table, picked(values.places, places))
+    return list(map(values.__getitem__, places))

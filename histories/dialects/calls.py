@@ -9,7 +9,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.kernels.runtime import kernel
 
 from ..coded import NOWHERE, Coded, places_from
-from ..columns import Column, filled, joined, picked
+from ..columns import Column, column, filled, joined, picked
+from ..history import NO_TIME
+from ..integers import places_below
+from ..readers.times import comparable
 
 if TYPE_CHECKING:
     from array import array
@@ -35,7 +38,7 @@ class Pairs(NamedTuple):
         return cls(Coded(refined, range(STRAYS + 1)), partners)
 
     def places_of(self, *kinds: int) -> array[int]:
-        return self.kinds.where(kinds.__contains__)
+        return places_from(picked(column(map(kinds.__contains__, self.kinds.values)), self.kinds.codes), 1)
 
 
 @kernel
@@ -110,15 +113,15 @@ class Calls:
         return joined([self.requests, self.with_answer().answers])
 
     def with_answer(self) -> Calls:
-        return self.at(places_from(self.answers, 0))
+        return self.at(places_from(self.answers, 0)) if places_below(self.answers, 0) else self
 
     def ended(self) -> Calls:
         """Return those that have an answer and an end."""
         calls = self.with_answer()
         ends = self.frame.ends
-        if isinstance(ends, range) or inf not in ends:
+        if not isinstance(ends, Coded) or float not in ends.kinds:
             return calls
-        return calls.answering(Coded.apart(ends), inf.__gt__)
+        return calls.at(places_from(comparable(ends.at(calls.answers))[0], NO_TIME + 1))
 
     def answering(self, field: Coded[Any], test: Callable[[Any], object]) -> Calls:
         """Return those that have an answer, in which the cell of a field passes a test."""

@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..builder import FINAL_MARKS, NEMESIS, HistoryBuilder
 from ..builder_fast_path import STATUS_OF_TYPE
 from ..coded import NOWHERE, Coded, combined, places_from
-from ..columns import column, counting, filled, picked, put
+from ..columns import add_to, column, counting, filled, picked, put
 from ..history import INFO, INTEGER_RANGE, NEVER, NO_TIME, Draft, Lines
 from ..keys import identity
+from ..tabled import Tabled
 from .calls import BEGINS, INTERRUPTS, OTHER, STRAYS
 
 if TYPE_CHECKING:
@@ -81,11 +82,10 @@ def drafted(
     draft.process = processes.integers()
     draft.f = functions.map(draft.function_number).integers()
     draft.key = keys.map(draft.keys.number).integers()
-    draft.values = list(of_operations("value"))
     draft.invoke = begun
     draft.time = picked(timeline.times, begun)
     builder = HistoryBuilder(source, draft)
-    _complete(builder, timeline, indices, completions)
+    _complete(builder, timeline, indices, completions, of_operations("value"))
     for each in (*invocations, *completions):
         marked = each.more.where(lambda more: more and True in map(more.get, FINAL_MARKS))
         draft.final.update(picked(indices, picked(each.positions, marked)))
@@ -107,7 +107,11 @@ def _agree(completions: Entries, indices: array[int], functions: Coded[str], key
 
 
 def _complete(
-    builder: HistoryBuilder, timeline: Timeline, indices: array[int], completions: Sequence[Entries]
+    builder: HistoryBuilder,
+    timeline: Timeline,
+    indices: array[int],
+    completions: Sequence[Entries],
+    values: Coded[Any],
 ) -> None:
     draft = builder.draft
     total = len(draft.f)
@@ -122,7 +126,10 @@ def _complete(
         put(draft.end_time, own, picked(timeline.times, each.positions), 0)
         if each.type == "ok":
             results.append((own, each.value))
-    draft.results = list(Coded.merged(total, results))
+    answers = Coded.merged(total, results)
+    table = [*values.values, *answers.values]
+    add_to(answers.codes, filled(total, len(values.values)))
+    draft.values, draft.results = Tabled.of(table, values.codes), Tabled.of(table, answers.codes)
     unusual = (
         (each.positions[place], {"value": each.value[place], **(each.more[place] or {})})
         for each in completions

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from array import array
 from collections import Counter, defaultdict
-from itertools import count, filterfalse, islice
-from typing import TYPE_CHECKING, Any
+from itertools import count, filterfalse, groupby, islice
+from typing import TYPE_CHECKING, Any, cast
 
 from splitbrain.limits import FIELDS
 
 from ..coded import Coded, keys_of
-from ..columns import column, picked
+from ..columns import column, counting, filled, number_rows, picked, put
+from ..integers import Integers
 from ..readers.cells import Ambiguous, DecimalMarks
 from ..readers.dates import Dates, is_date
+from ..readers.source import Records
 from .opening import CrowdedError, Fields, Shapes, is_within, opened, too_many_fields
 from .records import Members, Table
 from .vocabulary import is_part_of_operation
@@ -34,22 +36,27 @@ class _Growing:
 
     def __init__(self) -> None:
         self._codes = array("q")
-        self._values: list[Any] | Dates = []
+        self._values: list[Any] | Dates | Integers = []
+        self._may_repeat = False
         self._known: dict[Hashable, int] = {}
 
     def add(self, first: int, batch: Coded[Any]) -> None:
         """Add the cells of the records from the number `first` on. Those that were left out get None."""
         if not self._codes and is_date(next(filter(None, batch.distinct()), None)):
             self._values = Dates()
+        elif isinstance(batch.values, Integers) and type(self._values) is list:
+            self._values = Integers.of(self._values)
         if len(self._codes) < first:
             self._extend(Coded.same(None, first - len(self._codes)))
         self._extend(batch.compact())
 
     def _extend(self, batch: Coded[Any]) -> None:
         stored = len(self._values)
-        keys = range(0) if isinstance(self._values, Dates) else keys_of(batch.values)
+        keys = range(0) if isinstance(self._values, Dates | Integers) else keys_of(batch.values)
+        self._may_repeat |= 2 * len(batch.values) < len(batch)
         if isinstance(keys, range) or len(keys) == len(batch) >= MIN_UNIQUE:
-            codes = column(range(stored, stored + len(batch.values)))
+            codes = filled(len(batch.values), 0)
+            put(codes, every := counting(len(codes)), every, stored)
             self._values.extend(batch.values)
         else:
             known = self._known
@@ -66,6 +73,11 @@ class _Growing:
     def whole(self, length: int) -> Coded[Any]:
         self.add(length, Coded.same(None, 0))
         self._known.clear()
+        if isinstance(self._values, Integers) and self._may_repeat:  # they are looked up all at once
+            codes, firsts = number_rows(self._values.numbers)
+            self._codes, self._values = picked(codes, self._codes), self._values.at(firsts)
+        if isinstance(self._values, Integers) and (self._may_repeat or len(self._values) < MIN_UNIQUE):
+            self._values = list(self._values)
         if len(self._values) == 1:
             return Coded.same(self._values[0], length)
         return Coded(self._codes, self._values, is_compact=True)
@@ -87,9 +99,16 @@ class Filling:
     def __len__(self) -> int:
         return len(self._lines)
 
-    def add_entries(self, source: str, entries: Iterable[tuple[int, dict[str, Any]]]) -> None:
+    def add_entries(self, source: str, entries: Iterable[tuple[int, dict[str, Any]] | Records]) -> None:
         """Add objects, each with its line. If reading one fails, those before it are in the table."""
-        unread = iter(entries)
+        for kind, alike in groupby(entries, type):
+            if kind is Records:
+                for lines, fields in cast("Iterable[Records]", alike):
+                    self.add(source, lines, fields)
+            else:
+                self._add_objects(source, cast("Iterable[tuple[int, dict[str, Any]]]", alike))
+
+    def _add_objects(self, source: str, unread: Iterable[tuple[int, dict[str, Any]]]) -> None:
         while True:
             batch: list[tuple[int, dict[str, Any]]] = []
             try:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from enum import IntEnum, auto
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any
 
 from ..columns import counting
@@ -14,7 +15,7 @@ from .records import are_flags, is_blank, tokens
 from .vocabulary import BOOKKEEPING, LIKE_KEY, OBSERVED, PREDICTED, RESULT, WRITES
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from .calls import Calls
     from .guess import Guess
@@ -176,13 +177,14 @@ def _result_of_reads(guess: Guess, function: str, ranks: Mapping[str, _Rank]) ->
     since a store may have lost every write.
     """
     calls = guess.calls[function]
-    written = written_values(guess)
+    written = cache(partial(written_values, guess))
     found = {path: tokens(guess.answered(path, calls)) for path in ranks}
     statuses = {path for path in ranks if _are_statuses(found[path], written)}
     filled = [path for path in ranks if found[path] and path not in statuses]
     empty = [path for path in ranks if not found[path]]
     if filled:
-        chosen = min(filled, key=lambda path: (ranks[path], -len(found[path] & written)))
+        best = [path for path in filled if ranks[path] == min(map(ranks.__getitem__, filled))]
+        chosen = max(best, key=lambda path: len(found[path] & written())) if best[1:] else best[0]
         rivals = [path for path in filled if ranks[path] == ranks[chosen] or _speaks_of_answers(path)]
         rivals += [path for path in empty if _may_be_lost_result(guess, path, calls, ranks, chosen)]
         rivals = [path for path in rivals if not f"{path}.".startswith(f"{chosen}.")]
@@ -211,11 +213,10 @@ def _speaks_of_answers(path: str) -> bool:
     return not PREDICTED.fits(path) and not words.isdisjoint({*OBSERVED.names, *OBSERVED.parts})
 
 
-def _are_statuses(found: set[Any], written: set[Any]) -> bool:
+def _are_statuses(found: set[Any], written: Callable[[], set[Any]]) -> bool:
     """Return whether the words of a field tell how reads ended. A word that writes store is a value."""
-    return found.isdisjoint(written) and all(
-        vocabulary.meaning_of_status(str(word)) or are_flags([word]) for word in found
-    )
+    are_words = all(vocabulary.meaning_of_status(str(word)) or are_flags([word]) for word in found)
+    return are_words and (not found or found.isdisjoint(written()))
 
 
 def _may_be_lost_result(

@@ -61,6 +61,25 @@ class Fields(NamedTuple):
         return cls(layouts, {name: Coded.of(list(map(dict.get, objects, repeat(name)))) for name in names})
 
 
+class Nested(Coded[Any]):
+    """A column that has `Members` in the place of each object, whose values are in `members`."""
+
+    def __init__(self, cells: Coded[Any], members: Fields) -> None:
+        super().__init__(cells.codes, cells.values, is_compact=cells.is_compact)
+        self.members = members
+
+    def whole(self) -> Coded[Any]:
+        """Return the column with its objects put together."""
+        inner = {
+            name: list(own.whole() if isinstance(own, Nested) else own)
+            for name, own in self.members.columns.items()
+        }
+        cells = enumerate(self)
+        return Coded.of(
+            [{n: inner[n][at] for n in cell} if type(cell) is Members else cell for at, cell in cells]
+        )
+
+
 def too_many_fields(source: str) -> HistoryError:
     cure = "put the fields whose names keep changing into one object, or leave them out"
     return HistoryError(source, None, f"{FIELDS.exceeded()}; {cure}")
@@ -155,6 +174,15 @@ def _open_member(
     name: Any, given: Coded[Any], path: str, depth: int, shapes: Shapes, *, keeps_objects: bool
 ) -> _Opened:
     """Return the column of one member and those inside it. The layouts have only the latter."""
+    if isinstance(given, Nested):
+        if not (keeps_objects or path in shapes.closed) and all(
+            _stays(name, depth, c) for c in given.distinct()
+        ):
+            shapes.note(path, given.members.columns)
+            inner = _open(given.members, f"{path}.", depth + 1, shapes)
+            if inner.as_given:
+                return inner._replace(columns={path: given} | inner.columns)
+        given = given.whole()
     cells = given
     if vocabulary.RESULT.exactly(path) and str in cells.kinds and any(map(_is_printed, cells.distinct())):
         cells = cells.map(lambda cell: _result_of_rust(cell) if _is_printed(cell) else cell)
@@ -177,6 +205,13 @@ def _open_member(
         shapes.enums.update([path] * has_tags)
     columns = {path: own} | {each: column.at(insides.codes) for each, column in inner.columns.items()}
     return _Opened(inner.layouts.at(insides.codes), columns, cells is given and not has_tags)
+
+
+def _stays(name: Any, depth: int, cell: Any) -> bool:
+    """Return whether opening a cell of a `Nested` column would give just what that has already."""
+    if type(cell) is Members:
+        return _inside(name, depth, example := dict.fromkeys(cell)) is example
+    return _inside(name, depth, cell) is _NOTHING and not _is_printed(cell)
 
 
 def _are_plain_objects(name: Any, depth: int, cells: Coded[Any]) -> bool:

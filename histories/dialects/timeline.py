@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import partial
-from itertools import chain
 from math import isfinite
+from types import NoneType
 from typing import TYPE_CHECKING, Any
 
 from ..builder import NEMESIS
 from ..coded import Coded, combined, first_given
 from ..columns import column, counting, filled, joined, picked, places_in_order
 from ..history import LAST, NO_TIME
+from ..integers import scale
 from ..readers.times import UNITS, as_integers
 from .calls import BEGINS, ENDS, INTERRUPTS, OTHER, Pairs
 from .ends import Ends
@@ -70,10 +71,11 @@ def of_operations(rows: Rows, reading: Reading) -> Timeline:
     size = _size(reading, "start" if reading.fields("start") else "end")
     end_size = _size(reading, "end") if reading.fields("end") else size
     timed = ends.in_order(end_size / size)
-    stamps = chain.from_iterable(
-        zip(_all_scaled(timed.starts, size), _all_scaled(timed.ends, end_size), strict=True)
-    )
-    times = as_integers(Coded.apart(list(stamps)), LAST)
+    stamps = _all_scaled(timed.starts, size)
+    stamps.extend(_all_scaled(timed.ends, end_size))
+    both = as_integers(Coded.apart(stamps), LAST)
+    times = filled(len(both), 0)
+    times[::2], times[1::2] = both[: len(rows)], both[len(rows) :]
     places = filled(2 * len(rows), 0)
     places[::2] = places[1::2] = timed.places
     rows = rows.at(places)
@@ -131,5 +133,12 @@ def _scaled(stamp: float, size: int) -> float:
     return whole * size + round((stamp - whole) * size)
 
 
-def _all_scaled(stamps: list[Any], size: int) -> list[Any]:
-    return stamps if size == 1 else [None if stamp is None else _scaled(stamp, size) for stamp in stamps]
+def _all_scaled(stamps: Coded[Any], size: int) -> Any:
+    """Return some stamps in nanoseconds, as a new list or as `Integers`."""
+    if float not in stamps.kinds:
+        packed = stamps.packed()
+        if packed.kinds_of_others <= {NoneType} and (size == 1 or scale(packed.numbers, size)):
+            return packed
+    if size == 1:
+        return list(stamps)
+    return [None if stamp is None else _scaled(stamp, size) for stamp in stamps]

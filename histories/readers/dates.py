@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from array import array
 from collections.abc import Sequence
-from itertools import accumulate, chain
+from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.kernels.runtime import kernel, part
@@ -23,6 +23,7 @@ _CLOCK = re.compile(r"[0-9]:[0-9][0-9]:[0-9][0-9]")
 MAX_DATE_CHARS = 64
 NEWLINE, COLON, POINT, COMMA, PLUS, ZERO = b"\n:.,+0"
 _SECOND = 10**9
+_PER_BATCH = 4000
 
 
 def is_date(value: Any) -> bool:
@@ -34,37 +35,56 @@ class Dates(Sequence[Any]):
     """A list for values most of which are short lines of ASCII."""
 
     def __init__(self) -> None:
-        self._text = bytearray()
+        self.text = bytearray()
+        """A line for each value. It is empty for one that is not such a text."""
         self._starts = array("q", [0])
         self._others: dict[int, Any] = {}
-        self._batches: list[range] = []
 
     def extend(self, values: Sequence[Any]) -> None:
         places = range(len(self), len(self) + len(values))
-        texts = values
-        if set(map(type, values)) != {str} or not all(values) or not _is_line("".join(values)):
+        try:
+            joined = "\n".join([*values, ""])
+        except TypeError:
+            joined = ""
+        if not (joined.isascii() and joined.count("\n") == len(values) and all(values)):
             texts = [each if type(each) is str and _is_line(each) else "" for each in values]
             self._others |= {
                 at: each for at, each, text in zip(places, values, texts, strict=True) if not text
             }
-        self._text += "\n".join([*texts, ""]).encode()
-        self._starts.extend(accumulate(map((1).__add__, map(len, texts)), initial=self._starts.pop()))
-        self._batches.append(places)
+            joined = "\n".join([*texts, ""])
+        ends = filled(len(values), 0)
+        _find_ends(lines := joined.encode(), len(self.text), ends)
+        self.text += lines
+        self._starts += ends
+
+    @property
+    def kinds(self) -> set[type]:
+        return {*map(type, self._others.values()), *[str] * (len(self._others) < len(self))}
 
     def __len__(self) -> int:
         return len(self._starts) - 1
 
     def __getitem__(self, place: Any) -> Any:
-        return self._text[self._starts[place] : self._starts[place + 1] - 1].decode() or self._others[place]
+        return self.text[self._starts[place] : self._starts[place + 1] - 1].decode() or self._others[place]
 
     def __iter__(self) -> Iterator[Any]:
-        return chain.from_iterable(map(self._batch, self._batches))
+        every = range(len(self))
+        return chain.from_iterable(self._batch(every[at : at + _PER_BATCH]) for at in every[::_PER_BATCH])
 
     def _batch(self, places: range) -> list[Any]:
-        texts = self._text[self._starts[places.start] : self._starts[places.stop]].decode().split("\n")[:-1]
+        texts = self.text[self._starts[places.start] : self._starts[places.stop]].decode().split("\n")[:-1]
         if all(texts):
             return texts
         return [text or self._others[place] for place, text in zip(places, texts, strict=True)]
+
+
+@kernel
+def _find_ends(text: Text, offset: int, ends: Column) -> None:
+    line = 0
+    for at in range(len(text)):
+        if text[at] == NEWLINE:
+            ends[line] = offset + at + 1
+            line += 1
 
 
 def _is_line(text: str) -> bool:
@@ -78,11 +98,16 @@ class Parts(NamedTuple):
     nanoseconds: Column
 
 
-def without_fractions(dates: Sequence[str]) -> Parts | None:
-    """Take some dates apart, unless one is too odd for that. A text without a fraction stays whole."""
-    if not _is_line("".join(dates)):
-        return None
-    text = "\n".join([*dates, ""]).encode()
+def without_fractions(values: Sequence[Any]) -> Parts | None:
+    """Take some dates apart, unless one is too odd for that.
+
+    A text without a fraction stays whole, and any other value gives an empty text.
+    """
+    dates = values
+    if not isinstance(dates, Dates):
+        dates = Dates()
+        dates.extend(values)
+    text = dates.text
     seconds = bytearray(len(text))
     codes = filled(len(dates), 0)
     nanoseconds = filled(len(dates), 0)

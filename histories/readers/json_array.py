@@ -10,17 +10,17 @@ from __future__ import annotations
 import json
 import re
 from itertools import accumulate, repeat
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from ..errors import HistoryError, TornHistoryError
 from .json_lines import MAX_ENTRY_DEPTH, parse_object, parse_plain
-from .source import CHUNK_BYTES, Entry, Source
+from .source import CHUNK_BYTES, Entry, Records, Source
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
 BLANK = re.compile(r"[ \t\r\n]*")
-NEXT_OBJECT = re.compile(r'(?<=\})([ \t\r\n]*,?[ \t\r\n]*)(\{\s*"[^"]*")')
+NEXT_OBJECT = re.compile(r'([ \t\r\n]*,?[ \t\r\n]*)(\{\s*"[^"]*")')
 """What stands between two objects, and the beginning of the second up to its first name."""
 
 
@@ -70,27 +70,44 @@ class Window:
             self.extend()
         return self.text[self.start :].strip() == "```"
 
-    def take_alike(self, separator: str) -> list[Entry]:
-        """Right after an object, consume the next ones that follow a separator and begin alike, if any.
+    def take_alike(self, separator: str) -> Iterator[Entry | Records]:
+        """Right after an object, consume the next ones that follow a separator and begin alike, if any."""
+        while taken := self._alike(separator):
+            yield from taken
+            if self.ended or len(self.text) - self.start > CHUNK_BYTES:
+                return
+            self.extend()
 
-        This is tried once for each piece of the file. The last of them is left, since it may not be whole.
-        """
+    def _alike(self, separator: str) -> Sequence[Entry | Records]:
+        """Consume them in one piece of the file, but for the last, which may not be whole. It has one try."""
         following = NEXT_OBJECT.match(self.text, self.start) if self._may_cut else None
         if following is None or following[1].strip() != separator:
             return []
         self._may_cut = False
-        pieces = self.text[following.end() :].split(following[0])[:-1]
-        beginning = following[2].encode()
-        objects = parse_plain([beginning + piece.encode() for piece in pieces])
-        if not objects:
+        end = self.text.rfind(following[0], following.end())
+        if end < 0 or "\0" in (text := self.text[following.start(2) : end]):
             return []
-        steps = map(following[0].count("\n").__add__, map(str.count, pieces, repeat("\n")))
-        lines = accumulate(steps, initial=self.line + following[1].count("\n"))
-        self.advance(self.start + sum(map(len, pieces)) + len(pieces) * len(following[0]))
-        return list(map(tuple.__new__, repeat(Entry), zip(lines, objects, strict=False)))
+        pieces = text.replace(following[0], f"\0{following[2]}").encode().split(b"\0")
+        first, between = self.line + following[1].count("\n"), following[1].count("\n")
+        if between and text.count("\n") == between * (len(pieces) - 1):
+            lines: Sequence[int] = range(first, first + between * len(pieces), between)
+        else:
+            lines = [
+                *accumulate(map(between.__add__, map(bytes.count, pieces[:-1], repeat(b"\n"))), initial=first)
+            ]
+        taken: Sequence[Entry | Records]
+        if (columns := self._source.columns) and (fields := columns.parse(pieces)):
+            taken = [Records(lines, fields)]
+        else:
+            taken = list(
+                map(tuple.__new__, repeat(Entry), zip(lines, parse_plain(pieces) or (), strict=False))
+            )
+        if taken:
+            self.line, self.start = lines[-1] + pieces[-1].count(b"\n"), end
+        return taken
 
 
-def read_json_array(source: Source) -> Iterator[Entry]:
+def read_json_array(source: Source) -> Iterator[Entry | Records]:
     """Yield the entries of a JSON array; raises `TornHistoryError` if the file ends inside it."""
     window = Window(source)
     opening = window.peek()
@@ -105,7 +122,7 @@ def read_json_array(source: Source) -> Iterator[Entry]:
         )
 
 
-def read_elements(window: Window, source: Source) -> Iterator[Entry]:
+def read_elements(window: Window, source: Source) -> Iterator[Entry | Records]:
     """Consume the array at the window's position and yield its elements."""
     window.advance(window.start + 1)
     if window.peek() != "]":
@@ -124,6 +141,12 @@ def read_elements(window: Window, source: Source) -> Iterator[Entry]:
                 yield read_element(window, source)
                 yield from window.take_alike(",")
     window.advance(window.start + 1)
+
+
+def read_entries(window: Window, source: Source) -> Iterator[Entry]:
+    """Do the same for a source that has no `columns`, so that each element comes by itself."""
+    assert source.columns is None
+    return cast("Iterator[Entry]", read_elements(window, source))
 
 
 def read_element(window: Window, source: Source) -> Entry:

@@ -13,13 +13,13 @@ from itertools import chain, islice
 from typing import TYPE_CHECKING
 
 from ..errors import Caveat, Doubt, HistoryError, NoHistoryError, OuterFields
-from .json_array import Window, read_element, read_elements
+from .json_array import Window, read_element, read_entries
 from .json_lines import MAX_ENTRY_DEPTH, depth
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .source import Entry, Source
+    from .source import Entry, Records, Source
 
 SAMPLED_OBJECTS = 100
 """About how many objects are kept of a list in another form than the history's, to tell if it matters."""
@@ -31,7 +31,7 @@ def holds_list(text: str, end: int) -> bool:
     return any(found[0][0] == "[" for found in LIST_OF_OBJECTS.finditer(text, 0, end))
 
 
-def read_json_stream(source: Source) -> Iterator[Entry]:
+def read_json_stream(source: Source) -> Iterator[Entry | Records]:
     """Yield objects that follow each other."""
     window = Window(source)
     while not window.is_at_end():
@@ -52,7 +52,7 @@ def read_json_object(source: Source) -> Iterator[Entry]:
         if found is not None:
             outline.append(window.text[window.start : found.start()])
             window.advance(found.start())
-            elements = read_elements(window, source)
+            elements = read_entries(window, source)
             first = next(elements)
             known = known or first.fields.keys()
             alike = 2 * len(first.fields.keys() & known) > len(known)  # one may have an error, or no end

@@ -7,7 +7,8 @@ words up to the next pair. After any other value, such *loose words* may be a pa
 text. Either guess could reverse a verdict, so they are a question, which `--unclear-words` answers.
 
 The lines of a log name much the same fields in the same order. So a block is matched against one pattern with
-the names of the block before it, and is parsed line by line only if an entry doesn't fit that.
+the names of the block before it, and is parsed line by line only if an entry doesn't fit that. If its lines
+are all alike and plain, they are merely split at their spaces.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from ..coded import Coded, combined
 from ..dialects.opening import Fields
 from ..dialects.vocabulary import ERROR, MESSAGE, function_in, is_no_error, means_something
 from ..errors import MalformedEntryError
-from .cells import FLAGS, NULLS, from_json, parsed
+from .cells import FLAGS, NULLS, coded_texts, from_json, parsed
 from .dates import is_date
 from .left_out import COMMENT
 from .moments import Moments
@@ -63,6 +64,8 @@ SPECIAL = {
 }
 QUOTED = re.compile(r"'[^']*'")
 BRACKETS = {"{": "}", "(": ")", "[": "]"}
+NOT_PLAIN = "\"'[{(,\t\r\v\f\x1c\x1d\x1e\x1f"
+"""With these, a value may not end at the next space."""
 MIN_PAIRS = 3
 """A line with fewer pairs is an entry only if their names mean something, or one of them is a message."""
 MAX_NAMES = 60
@@ -174,13 +177,15 @@ class UsualNames:
         unmarked_prefix = rf"(?![^\S\n]*+(?:{COMMENT}))(?>(?:[^=\n#;}}]*[ \t](?<!// ))?)"
         self._pattern = rf"(?m)^(?:{unmarked_prefix}{''.join(pairs)}|.*)\n"
 
-    def texts_in(self, block: Block, is_entry: Callable[[str], bool]) -> tuple[list[int], Fields] | None:
+    def texts_in(self, block: Block, is_entry: Callable[[str], bool]) -> tuple[Sequence[int], Fields] | None:
         """Return the lines of a block that are entries, and their texts; None if one doesn't fit."""
         if block.torn or len(self._names) < MIN_PAIRS:
             return None
         text = block.text.decode()
+        if split := _split_at_spaces(text, self._names):
+            return range(block.first, block.first + len(split.layouts)), split
         groups = zip(*re.findall(self._pattern, text), strict=True)
-        columns = [Coded.by_keys(cells, cells) for cells in groups]
+        columns = list(map(coded_texts, groups))
         having = (
             cells.classify(bool) if "" in cells.values else Coded.same(value=True, length=len(cells))
             for cells in columns
@@ -198,6 +203,34 @@ class UsualNames:
             if name in named
         }
         return list(map(block.first.__add__, places)), Fields(layouts.at(places), texts)
+
+
+def _split_at_spaces(text: str, known: Container[str]) -> Fields | None:
+    """Return the texts of lines that all have as many words, and end with the same plain pairs."""
+    width = text.count(" ", 0, text.index("\n")) + 2
+    words = text.replace("\n", " \n ").split(" ")
+    ends = words[width - 1 :: width]
+    names = [word.partition("=")[0] for word in words[: width - 1] if "=" in word]
+    first = width - 1 - len(names)
+    if len(set(names)) < max(len(names), MIN_PAIRS) or not all(name in known for name in names):
+        return None
+    if (
+        not text.isascii()
+        or len(words) != width * len(ends) + 1
+        or not ends.count("\n") == len(ends) == text.count("\n")
+    ):
+        return None
+    if any(re.search(r"[=#;}]|//|--|/\*", " ".join(words[place::width])) for place in range(first)):
+        return None
+    columns = {}
+    for place, name in enumerate(names, first):
+        pairs = coded_texts(words[place:-1:width])
+        joined = "\n".join(["", *pairs.values])
+        values = joined.split(f"\n{name}=")[1:]
+        if len(values) < len(pairs.values) or any(mark in joined for mark in NOT_PLAIN):
+            return None
+        columns[name] = Coded(pairs.codes, values, is_compact=True)
+    return Fields(Coded.same(tuple(names), len(ends)), columns)
 
 
 def _without_signs(cells: Coded[str]) -> Coded[Any]:

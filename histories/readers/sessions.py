@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..builder import show
 from ..errors import HistoryError
-from .json_array import Window, read_elements
+from .json_array import Window, read_entries
 from .source import Entry, Source
 
 if TYPE_CHECKING:
@@ -128,7 +128,7 @@ def _of_json(source: Source) -> Iterator[_Transaction]:
         if session:
             _expect(window, source, ",")
         _expect(window, source, "[", keep=True)
-        for line, fields in read_elements(window, source):
+        for line, fields in read_entries(window, source):
             yield _transaction(source, line, session, fields)
         session += 1
     _expect(window, source, "]")

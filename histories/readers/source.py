@@ -22,11 +22,15 @@ from .left_out import SAMPLE_LINES, LeftOut, names_in
 from .packed import Opened, UnpackError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
+    from ..dialects.opening import Fields
+    from .json_columns import JsonColumns
     from .pipes import Pipes
 
 CHUNK_BYTES = 1 << 18
+CHUNKS_FOR_COLUMNS = 4
+"""So many are read at once for `JsonColumns`, since each batch of columns has a cost of its own."""
 MARK = "\N{BYTE ORDER MARK}"
 """It begins a line where two files were joined, and is dropped there."""
 COLOUR = r"\x1b(?:\[[0-9;:?]*+[A-Za-z]|\(B|\][^\a\x1b\n]*+(?:\a|\x1b\\))"
@@ -40,6 +44,13 @@ class Entry(NamedTuple):
 
     line: int
     fields: dict[str, Any]
+
+
+class Records(NamedTuple):
+    """Many entries as columns, with the line of each."""
+
+    lines: Sequence[int]
+    fields: Fields
 
 
 class Block(NamedTuple):
@@ -90,7 +101,8 @@ class Source:
         """False if the history has further files."""
         self.name = os.fspath(path)
         self.notes: list[str] = []
-        self._newlines = 0
+        self.columns: JsonColumns | None = None
+        """What parses its entries, once they are known to go to a table. Readers may then yield `Records`."""
         self._has_ended_line = False
         try:
             self._file = Opened(path, pipes)
@@ -137,6 +149,7 @@ class Source:
         # Old Macs and "CSV (Macintosh)" end lines with CR alone. A cell may still hold an LF.
         if self._ahead.count(b"\r") > self._ahead.count(b"\r\n") + self._ahead.count(b"\n"):
             self._ends_lines_with_cr = True
+            self._lines_read += self._ahead.count(b"\r")
             self._ahead = self._ahead.replace(b"\r", b"\n")
 
     def skip_title(self, length: int) -> None:
@@ -158,19 +171,17 @@ class Source:
         while not text and not self._ended:
             data = self._take(size)
             text = data.decode()
-        self._newlines += text.count("\n")
         return text
 
     def blocks(self) -> Iterator[Block]:
-        """Yield all lines, a chunk's worth at a time."""
+        """Yield all lines, a chunk's worth at a time. The source must have been told to count them."""
         first = 1
         for text, torn in self.whole_lines():
             yield Block(first, text, torn)
-            first += text.count(b"\n")
-            self._newlines = first - 1
+            first = self._lines_read + 1
 
     def whole_lines(self) -> Iterator[tuple[bytes, bool]]:
-        """Yield the text of each block and whether it is torn. Does not count lines, even for errors."""
+        """Yield the text of each block and whether it is torn."""
         rest = b""
         while not self._ended:
             data = rest + self._take(len(rest))
@@ -190,8 +201,8 @@ class Source:
     def _read_more(self, held: int) -> bytes:
         """Read more for a caller that holds `held` bytes of an unfinished line or entry."""
         if held > LINE.most:
-            raise HistoryError(self.name, self._newlines + 1, f"{LINE.exceeded()}; is the file damaged?")
-        size = max(CHUNK_BYTES, min(held, LINE.most - held))
+            raise HistoryError(self.name, self._lines_read + 1, f"{LINE.exceeded()}; is the file damaged?")
+        size = max(CHUNK_BYTES * (CHUNKS_FOR_COLUMNS if self.columns else 1), min(held, LINE.most - held))
         if not self._exhausted:
             check_memory(self.name, self._max_memory_mb, held + 2 * size)  # the caller joins the two
         return self._read(size)
@@ -205,7 +216,9 @@ class Source:
             raise HistoryError(self.name, None, f"reading failed: {error.strerror}") from error
         self._exhausted = len(data) < size
         data = self._plain(self._decoded(data)).encode()
-        return data.replace(b"\r", b"\n") if self._ends_lines_with_cr else data
+        data = data.replace(b"\r", b"\n") if self._ends_lines_with_cr else data
+        self._lines_read += data.count(b"\n") if self._counts_lines else 0
+        return data
 
     def _decoded(self, data: bytes) -> str:
         if self._as_saved is None:
@@ -223,7 +236,6 @@ class Source:
         self._is_head = False
         # A writer that was killed may have left half of a character in the last line.
         self._ends_inside_character = self._exhausted and bool(self._as_saved.getstate()[0])
-        self._lines_read += line_ends(text) if self._counts_lines else 0
         return text
 
     def _not_text(self, line: int) -> HistoryError:

@@ -14,9 +14,10 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..coded import combined, is_given, together
+from ..coded import combined, is_given, is_none, together
 from ..dialects.vocabulary import kind_of, plain
 from ..errors import Doubt
 
@@ -130,13 +131,17 @@ def _doubtful(groups: Iterable[Group], fields: Sequence[str]) -> set[Any]:
     return found
 
 
+def _is_among(wanted: Collection[Any], value: Any) -> bool:
+    return _is_scalar(value) and _distinct(value) in wanted
+
+
 def _by_value(groups: Iterable[Group], field: str, wanted: Collection[Any]) -> dict[Any, list[str]]:
     """Return the spellings of some numbers, flags or null in a field, in the order of the rows."""
     first_uses: list[tuple[int, tuple[Any, ...]]] = []
     for group in groups:
         if wanted and field in group.cells:
             values, texts = group.cells[field]
-            places = values.where(lambda value: _is_scalar(value) and _distinct(value) in wanted)
+            places = values.where(is_none if {*wanted} == {None} else partial(_is_among, wanted))
             cells = together(values.at(places), texts.at(places))
             first_uses += zip(
                 (group.places[places[at]] for at in cells.firsts()), cells.distinct(), strict=True

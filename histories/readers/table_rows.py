@@ -11,20 +11,23 @@ from __future__ import annotations
 import csv
 import re
 from collections import Counter
-from itertools import chain
-from typing import TYPE_CHECKING, NamedTuple
+from itertools import chain, compress
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..dialects.vocabulary import CLIENT, END, EVENT, FUNCTION, START, TIME, function_in, is_status
 from ..errors import HistoryError, TornHistoryError
 from .aligned import Aligned
 from .cells import NULLS, NUMBER
-from .left_out import MARKED_AS_COMMENT, SAMPLE_LINES
+from .left_out import MARKED_AS_COMMENT
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
     from ..dialects.vocabulary import Hint
-    from .source import Source
+    from .source import Block, Source
+
+    Row = tuple[int, list[str], list[bool] | None]
 
 RULER = re.compile(r"[-+:=| ]*|```\w*")
 """A horizontal rule, or a Markdown fence."""
@@ -35,7 +38,8 @@ NUMBERED = re.compile(r"#[0-9]+")
 """A name, although it begins like a comment, unless other rows begin with a bare number."""
 CLOCK = re.compile(r"[0-9]:[0-9][0-9]")
 TOTAL = re.compile(r"(?i)(?:grand |sub-?)?(?:total|sum)s?:?")
-BEGINS_TOTAL = frozenset("tTsSgG")
+UNUSUAL = re.compile(r"(?i)\n(?:[\W_]|(?:grand |sub-?)?(?:total|sum))")
+"""The beginning of a line that may be a comment or a row of totals."""
 MARKED_AS_TOTAL = "is labelled like a row of totals, but may be an operation"
 
 
@@ -51,8 +55,16 @@ class Header(NamedTuple):
         return list(map(Aligned(self.aligned).with_tabs, lines)) if self.aligned else lines
 
 
+class Batch(NamedTuple):
+    """Some rows: the line of each, its cells, and which of those are quoted. `quotes` is empty if none is."""
+
+    lines: Sequence[int]
+    rows: Sequence[list[str]]
+    quotes: Sequence[list[bool] | None]
+
+
 class Rows:
-    """The rows below the header, each as its line, its cells, and which of those are quoted, if any is."""
+    """The rows below the header."""
 
     def __init__(self, source: Source, header: Header) -> None:
         self._source = source
@@ -63,39 +75,84 @@ class Rows:
         self._has_rows = False
         self._ends_with_separator = False
         self.names: list[str] = []
+        self._names_as_cells = UNUSUAL
+        self._last_line = 0
         first_cell = rf"(?m)^ *[0-9]+[ {header.separator}]"
         self._has_bare_numbers = re.search(first_cell.encode(), source.head) is not None
 
-    def __iter__(self) -> Iterator[tuple[int, list[str], list[bool] | None]]:
-        separator = self._header.separator
-        rows = csv.reader(chain.from_iterable(self._blocks()), delimiter=separator, strict=True)
-        with_quotes = self._with_quotes
-        line = 0
+    def __iter__(self) -> Iterator[Batch]:
+        """Yield the rows of each block."""
+        blocks = self._source.blocks()
+        for block in blocks:
+            lines = self._lines(block)
+            if not self._with_quotes:  # then each line is a row
+                yield from self._unquoted(block.first, self._parsed(lines))
+                continue
+            taken: list[Row] = []
+            try:
+                taken.extend(self._quoted_rows(block.first, lines, blocks))
+            finally:  # the caller may tolerate a torn last line
+                if taken:
+                    yield Batch(*zip(*taken, strict=True))
+
+    def _parsed(self, lines: Iterable[str]) -> Any:
+        return csv.reader(lines, delimiter=self._header.separator, strict=True)
+
+    def _unquoted(self, first: int, reader: Any) -> Iterator[Batch]:
+        """Yield the rows among lines without quotes. Only the unusual ones are looked at one by one."""
         try:
-            for row in rows:
-                first = line + 1
-                line = rows.line_num
+            rows: list[list[str]] = list(reader)
+        except csv.Error as error:
+            raise self._malformed(error, first + reader.line_num - 1) from error
+        numbers: Sequence[int] = range(first, first + len(rows))
+        begin = 0
+        while begin < len(rows) and not self._has_rows:
+            begin += not self._is_row(rows[begin], numbers[begin], is_quoted=False)
+        rows, numbers = rows[begin:], numbers[begin:]
+        are_alike = set(map(len, rows)) == {len(self.names)} and not self._ends_with_separator
+        if not (are_alike and self._begin_usually(set(map(itemgetter(0), rows)))):
+            are_rows = [
+                self._is_usual(row) or self._is_row(row, line, is_quoted=False)
+                for row, line in zip(rows, numbers, strict=True)
+            ]
+            rows, numbers = list(compress(rows, are_rows)), list(compress(numbers, are_rows))
+        if rows:
+            yield Batch(numbers, rows, ())
+
+    def _quoted_rows(self, first: int, lines: list[str], more: Iterator[Block]) -> Iterator[Row]:
+        """Yield the rows of a block's lines, and of further blocks for as long as a row goes on in them."""
+        reader = self._parsed(chain(lines, chain.from_iterable(map(self._lines, more))))
+        with_quotes = self._with_quotes
+        last = before = first - 1
+        try:
+            for row in reader:
+                first, last = last + 1, before + reader.line_num
                 quoted = None
                 if first in with_quotes:  # a line without quotes in the middle of a row is inside a cell
-                    text = "".join(with_quotes.pop(number, "") for number in range(first, line + 1))
-                    quoted = _quoted(text, separator)
+                    text = "".join(with_quotes.pop(number, "") for number in range(first, last + 1))
+                    quoted = _quoted(text, self._header.separator)
                 if self._is_usual(row) or self._is_row(row, first, is_quoted=bool(quoted and quoted[0])):
-                    if first <= self._header.line + SAMPLE_LINES:
-                        self._left_out.know_lines(self._source.name, [separator.join(row).encode()])
                     yield first, row, quoted
+                if last == self._last_line:
+                    return
         except csv.Error as error:
-            is_torn = "end of data" in str(error) and rows.line_num == line + 1
-            kind = TornHistoryError if is_torn else HistoryError
-            raise kind(self._source.name, line + 1, f"not a row of a table: {error}") from error
+            is_torn = "end of data" in str(error) and before + reader.line_num == last + 1
+            raise self._malformed(error, last + 1, is_torn=is_torn) from error
+
+    def _malformed(self, error: csv.Error, line: int, *, is_torn: bool = False) -> HistoryError:
+        kind = TornHistoryError if is_torn else HistoryError
+        return kind(self._source.name, line, f"not a row of a table: {error}")
+
+    def _begin_usually(self, first_cells: Collection[str]) -> bool:
+        """Return whether rows with these first cells are neither comments nor totals nor headers."""
+        joined = "\n".join(["", *first_cells, ""])
+        return not UNUSUAL.search(joined) and self._names_as_cells.search(joined) is None
 
     def _is_usual(self, row: list[str]) -> bool:
         """Return whether some cells are a row at first sight."""
         if not self._has_rows or len(row) != len(self.names) or (self._ends_with_separator and row[-1]):
             return False
-        cell = row[0]
-        if not cell[:1].isalnum() or (cell[0] in BEGINS_TOTAL and TOTAL.match(cell)):
-            return False
-        return cell.rstrip() not in self.names
+        return self._begin_usually(row[:1])
 
     def _is_row(self, row: list[str], line: int, *, is_quoted: bool) -> bool:
         """Return whether some cells are a row. Those of the header are kept as the names."""
@@ -148,6 +205,7 @@ class Rows:
             two = f"two columns are called {doubled[0]}; rename or remove one"
             raise HistoryError(self._source.name, line, two)
         self.names = cells
+        self._names_as_cells = re.compile(rf"\n(?:{'|'.join(map(re.escape, cells))})\s*\n")
         self._left_out.know_names(filter(None, cells))
         for number, title in self._above.items():
             self._leave_out(title, number, f"looks like a row, but stands above the header in line {line}")
@@ -226,14 +284,15 @@ class Rows:
         misfit = f"there are {len(cells)} cells, expected {len(self.names)} as in line {self._header.line}"
         return misfit + "; spaces don't show where its cells end, so use commas" * bool(self._header.aligned)
 
-    def _blocks(self) -> Iterator[list[str]]:
-        """Yield the lines of each block, and keep those with quotes, which the csv module discards."""
-        for block in self._source.blocks():
-            text = block.text.decode()
-            lines = [f"{line}\n" for line in self._header.separated(text.removesuffix("\n").split("\n"))]
-            if '"' in text:
-                self._with_quotes.update(each for each in enumerate(lines, block.first) if '"' in each[1])
-            yield lines
+    def _lines(self, block: Block) -> list[str]:
+        """Return the lines of a block, and keep those with quotes, which the csv module discards."""
+        text = block.text.decode()
+        lines = self._header.separated(text.removesuffix("\n").split("\n"))
+        self._last_line = block.first + len(lines) - 1
+        if '"' in text or self._with_quotes:  # a cell may go on in the next line
+            lines = [f"{line}\n" for line in lines]
+            self._with_quotes.update(each for each in enumerate(lines, block.first) if '"' in each[1])
+        return lines
 
 
 def _unmarked(cells: list[str]) -> list[str]:

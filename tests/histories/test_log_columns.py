@@ -8,10 +8,12 @@ from random import Random
 import pytest
 
 import splitbrain
-from splitbrain.histories import HistoryError, Names, read_history, reading
+from splitbrain.histories import HistoryError, Names, coded, read_history, reading
 from splitbrain.histories.coded import Coded, combined
 from splitbrain.histories.dialects import filling, opening
-from splitbrain.histories.readers import csv_table, json_array, json_lines, log_lines, pairs, source, times
+from splitbrain.histories.integers import Integers
+from splitbrain.histories.readers import json_array, json_lines, pairs, source, times
+from splitbrain.histories.readers.json_columns import JsonColumns
 from splitbrain.histories.readers.left_out import listed_lines
 from splitbrain.histories.readers.moments import Moments
 from tests.histories.odd_logs import CLOCKS, ODD_VALUES, odd_log, odd_records
@@ -40,13 +42,16 @@ def test_batches_are_read_like_single_records(seed, write, monkeypatch):
     file = write(text)
     for module in (source, json_array):
         monkeypatch.setattr(module, "CHUNK_BYTES", 1500)
+    monkeypatch.setattr(source, "CHUNKS_FOR_COLUMNS", 1)
+    monkeypatch.setattr(coded, "MIN_UNIQUE", 3)
     in_batches = outcome_of(file, fields)
     monkeypatch.setattr(filling, "RECORDS_PER_BATCH", 3)
-    monkeypatch.setattr(csv_table, "ROWS_PER_BATCH", 3)
     monkeypatch.setattr(filling, "MAX_REMEMBERED", 2)
     monkeypatch.setattr(times, "without_fractions", lambda _: None)
     monkeypatch.setattr(pairs, "MAX_NAMES", 0)
-    for module in (json_lines, json_array, log_lines):
+    monkeypatch.setattr(JsonColumns, "parse", lambda *_: None)
+    monkeypatch.setattr(Integers, "exactly", lambda *_: None)
+    for module in (json_lines, json_array):
         monkeypatch.setattr(module, "parse_plain", lambda _: None)
     assert outcome_of(file, fields) == in_batches
 

@@ -6,7 +6,7 @@ import pytest
 
 from splitbrain.histories import read_history
 from splitbrain.histories.dialects import filling, opening
-from splitbrain.histories.readers import csv_table, source
+from splitbrain.histories.readers import source
 from splitbrain.histories.reading import read_files
 from tests.histories import saved_logs
 
@@ -31,7 +31,6 @@ def test_a_log_reads_the_same_in_any_batches_files_and_streams(seed, write, monk
         )
     for rows in (1, 2, 3):
         monkeypatch.setattr(filling, "RECORDS_PER_BATCH", rows)
-        monkeypatch.setattr(csv_table, "ROWS_PER_BATCH", rows)
         monkeypatch.setattr(source, "CHUNK_BYTES", rows * (max(map(len, log.lines)) + 20))
         in_batches = read_history(file)
         assert (operations(in_batches), in_batches.notes) == (expected, whole.notes)
