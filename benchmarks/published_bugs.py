@@ -69,7 +69,7 @@ SEARCHES: dict[str, tuple[RunOptions, dict[str, Symptom]]] = {
     "etcd-lease": (RunOptions("etcd", workload="lease"), {"etcd 15247": Symptom("early-expiry")}),
     "etcd-register": (RunOptions("etcd", workload="register", nodes="3"), {}),
     "nats-default": (
-        RunOptions("nats", workload="set"),
+        RunOptions("nats", workload="set", faults=("partition", "kill", "pause", "power-cut", "blackout")),
         {"NATS 7564": Symptom(LOST, ("power-cut|blackout",))},
     ),
     "patroni": (RunOptions("patroni", workload="set"), {"Patroni, asynchronous": Symptom(LOST)}),

@@ -152,6 +152,7 @@ def _databases() -> str:
             ),
             f"Packages: {code(packages)}. Source: {source_link(module)}",
             from_docstring(RUNS.sub(_runs_as_table, said)),
+            *_known_symptoms([*adapters.values()]),
         ]
     return page(
         "Databases",
@@ -171,6 +172,13 @@ def _databases() -> str:
         ),
         *sections,
     )
+
+
+def _known_symptoms(adapters: list[Any]) -> list[str]:
+    items = dict.fromkeys(
+        f"- {symptom.told} See <{symptom.link}>." for each in adapters for symptom in each.known_symptoms
+    )
+    return ["A verdict tells you if its symptom is known upstream:", "\n".join(items)] if items else []
 
 
 def _runs_as_table(runs: re.Match[str]) -> str:

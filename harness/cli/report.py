@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -65,7 +66,7 @@ def report(
     if issue is not None:
         if len(runs) > 1:
             raise UsageError("--issue takes one run: a report is about one bug.")
-        withheld = write_issue(RunDirectory(runs[0]), issue, kind, shared)
+        withheld = write_issue(RunDirectory(runs[0]), issue, kind, shared, partial(click.echo, err=True))
         for sentence in withheld.sentences():
             click.echo(sentence, err=True)
         if any(name.startswith(f"{CODE}/") for name in withheld.left_out):

@@ -62,6 +62,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.earlier_names import renamed_class
 
+from ..judging.known_symptoms import KnownSymptom
 from .adapter import Aborted, Failed, ServerNode, Servers, maintenance
 from .roles import ServerRole, fault, hook
 from .streams import Compacted
@@ -70,6 +71,7 @@ __all__ = [
     "Aborted",
     "Compacted",
     "Failed",
+    "KnownSymptom",
     "ServerNode",
     "ServerRole",
     "Servers",

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..backends.capabilities import NAMESPACES, check_simulable, has, is_simulated
 from ..errors import UsageError, meant
+from ..judging.known_symptoms import KnownSymptom
 from ..plugins.source_files import is_ours, source_of
 from ..support.platforms import is_linux, needs_linux
 from .adapter import Servers
@@ -100,6 +101,12 @@ FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
         lambda value: isinstance(value, list | tuple) and all(type(n) is int and n > 0 for n in value),
     ),
     "forbidden_in_logs": ('a tuple of regular expressions, such as ("panic:",)', _are_patterns),
+    "known_symptoms": (
+        "a tuple of `KnownSymptom`",
+        lambda value: (
+            isinstance(value, list | tuple) and all(isinstance(each, KnownSymptom) for each in value)
+        ),
+    ),
     "restart": ('True, False or "on-failure"', lambda value: value in (True, False, "on-failure")),
     "one_leader_per_term": ("True or False", lambda value: value is None or isinstance(value, bool)),
     "once": ("True or False", lambda value: isinstance(value, bool)),

@@ -169,6 +169,15 @@ class CommonestError(Document, frozen=True, kw_only=True):
     times: int
 
 
+class Upstream(Document, frozen=True, kw_only=True):
+    """What a server's makers know of the violations of one kind (`judging/known_symptoms.py`)."""
+
+    kind: str
+    sentence: str
+    link: str
+    is_fixed: bool = False
+
+
 class Context(Document, frozen=True, kw_only=True):
     """Where and when the evidence was observed (`judging/context.py`, `analysis/file_context.py`)."""
 
@@ -185,6 +194,7 @@ class Context(Document, frozen=True, kw_only=True):
     commonest_error: CommonestError | None = None
     knows_who_answered: bool = False
     """Whether an operation's `node` is known to have answered it. Otherwise it was only sent there."""
+    upstream: tuple[Upstream, ...] = ()
     busy: object = None
     """How the test machine was overloaded, if it was."""
     size: str = ""

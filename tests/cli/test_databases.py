@@ -25,10 +25,6 @@ IN_CI = (
 )
 
 
-def has_an_empty_pid_file(_run, violations):
-    return all('"postmaster.pid" is empty' in violation["summary"] for violation in violations)
-
-
 def has_two_messages_under_one_number(run, _violations):
     """Look at the history itself, since it is chance which anomalies follow from that."""
     messages = set()
@@ -38,7 +34,7 @@ def has_two_messages_under_one_number(run, _violations):
     return len({number for number, _key, _value in messages}) < len(messages)
 
 
-OCCASIONAL_BUGS = {"postgresql": has_an_empty_pid_file, "nats": has_two_messages_under_one_number}
+OCCASIONAL_BUGS = {"nats": has_two_messages_under_one_number}
 """How to recognise those bugs on the page that end some runs of a valid row."""
 
 

@@ -188,7 +188,7 @@ def test_the_steps_of_an_issue_start_a_server_that_changes_its_folder(talker, tm
     assert talker().code == 1
     splitbrain("report", "store/talker/latest", "--issue", "issue")
     text = Path("issue/issue.md").read_text().replace("/tmp/cluster", str(tmp_path / "cluster"))
-    set_up, content, start = re.findall(r"```\w*\n(.*?)\n```", text, re.DOTALL)[:3]
+    set_up, content, start = re.findall(r"```\w*\n(.*?)\n```", text.partition("## Version")[2], re.DOTALL)[:3]
     file = re.search(r"has the file `(.*?)`", text)[1]
     folder, address = content.split()
     port = json.loads(Path("issue/nodes/n1/start.json").read_text())["port"]

@@ -83,9 +83,9 @@ def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp
     assert f"At `{UPDATE}`, see to it that the request waits" in issue
     assert f"`psycopg {metadata.version('psycopg')}`" in issue
     assert "No coupon is redeemed twice" in issue
-    assert "app2" in issue.partition("## Expected")[0].partition("is started with")[2]
+    assert "app2" in issue.partition("## Steps")[0].partition("is started with")[2]
     assert ("aimed at that exact step" in issue, "stored test runs" in issue) == (True, False)
-    logs = issue.partition("## Logs")[2]
+    logs = issue.partition("## Logs")[2].partition("## Expected")[0]
     assert ("coupon-700002" in logs, "coupon-700001" in logs) == (True, False)
 
     fixed = splitbrain("run", COUPONS, "--setting", "fixed=true", "--plan", found["run"], folder=tmp_path)

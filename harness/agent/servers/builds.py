@@ -77,7 +77,10 @@ def _on_host(server: Mapping[str, Any]) -> dict[str, Any]:
     if "program" in server["build"]:
         program = named_program(Path(server["build"]["program"]), server["start"][0])
         environment["PATH"] = os.pathsep.join([str(program.parent), environment["PATH"]])
-        build |= {name: [str(program), *server[name][1:]] for name in ("start", "restart_command")}
+        for name in ("start", "restart_command"):
+            build[name] = words = list(server[name])
+            # A restart may go through a script, which has the server's command as its arguments.
+            words[words.index(server["start"][0]) if server["start"][0] in words else 0] = str(program)
         build["packages"] = {}
     _check_installed(build)
     name = build["start"][0]

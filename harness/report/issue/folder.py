@@ -58,7 +58,7 @@ from .starts import PLACE
 from .steps import forming_code
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ...spec.run_spec import RunSpec
     from ...store.withheld import Withheld
@@ -86,12 +86,17 @@ exec {command}
 
 
 def write_issue(
-    directory: RunDirectory, target: Path, kind: str | None = None, shared: Sequence[str] = ()
+    directory: RunDirectory,
+    target: Path,
+    kind: str | None = None,
+    shared: Sequence[str] = (),
+    warn: Callable[[str], object] = lambda _: None,
 ) -> Withheld:
     """Write the report on a run's violation, and return what it withholds. A shrunk run is preferred.
 
     `kind` chooses among several violations. By default it is the one for which the run was shrunk, or else
-    the first. The values of the `shared` settings and variables are passed on.
+    the first. The values of the `shared` settings and variables are passed on. `warn` is told if the
+    symptom is known upstream.
 
     Raises:
         UsageError: the run has no violation, or the folder can't be written or holds other files.
@@ -108,6 +113,7 @@ def write_issue(
         )
     shrunk_for = directory.path.resolve().name.removesuffix(RUN_SUFFIX).removeprefix("shrunk-")
     kind = kind or (shrunk_for if shrunk_for in kinds else verdict.violations[0].kind)
+    _warn_if_known(verdict, kind, warn)
     run = directory
     for example in map(RunDirectory, shrunk_runs(directory.path)):
         smaller = typed(StoredVerdict, kept_verdict(example))
@@ -143,6 +149,12 @@ def write_issue(
         for entry in draft.path.iterdir():
             shutil.move(entry, target)
     return withheld
+
+
+def _warn_if_known(verdict: StoredVerdict, kind: str, warn: Callable[[str], object]) -> None:
+    for known in (each for each in verdict.context.upstream if each.kind == kind):
+        warn(f"This symptom is known upstream. {known.sentence} See {known.link}")
+        warn(f"{'Try a version with the fix' if known.is_fixed else 'Read that'} before you send a report.")
 
 
 def _without_own_paths(settings: Mapping[str, Any], own_paths: OwnPaths, secrets: Secrets) -> dict[str, Any]:

@@ -1,7 +1,7 @@
 """The text of a bug report, in the Markdown of GitHub's and GitLab's trackers.
 
-The order is that of a maintainer's questions: what is wrong, in which version, why that is a bug, what
-happened, and how to see it.
+The order is that of a maintainer's questions: what happened, why that is a bug, in which version, and how
+to see it.
 
 `render_issue` makes the report from the `Material` of one failed run. Each section is a function that yields
 paragraphs. `escaping.py` keeps what a server or a user wrote from becoming markup.
@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from msgspec import UNSET
@@ -52,6 +53,8 @@ MAX_OPERATIONS = 12
 MAX_FAULTS_IN_TITLE = 2
 WIDTH = 110
 INSTALLED_FOLDER = re.compile(r"/(usr|opt)/[\w./*-]+")
+INTERPRETER = re.compile(r"(python|pypy|perl|ruby|php|lua)[\d.]*|(ba|da)?sh|env|java|node(js)?|erl|dotnet")
+SCRIPT = re.compile(r"\S+\.(py|pl|rb|php|lua|sh|jar|[cm]?js|dll)")
 OWN_NETWORK = "unshare --map-current-user --net --keep-caps"
 SYMPTOMS = {
     "LIVE": "never serves again",
@@ -129,12 +132,17 @@ def render_issue(material: Material) -> str:
     context = material.verdict.context
     witness = witness_of(material.violation, context)
     sections = {
-        "Version and configuration": _configuration(material),
-        "Expected": _describe_expected(material),
         "What happened": _describe_what_happened(material, witness),
+        "Logs": _logs(material),
+        "Expected": _describe_expected(material),
+        "Known upstream": (
+            f"{text(known.sentence)} See {text(known.link)}"
+            for known in context.upstream
+            if known.kind == material.violation.kind
+        ),
+        "Version and configuration": _configuration(material),
         "Steps to reproduce": _replay_steps(material) if material.is_simulated else _steps(material, witness),
         "How often": map(text, material.recurrence),
-        "Logs": _logs(material),
         "Attached": ["\n".join(f"- {code(name)}: {about}" for name, about in material.attached.items())],
         "Withheld": map(text, material.withheld),
     }
@@ -152,14 +160,29 @@ def _logs(material: Material) -> Iterator[str]:
 
 
 def title(material: Material, witness: WitnessView) -> str:
-    """Return the title of a bug report, which names the system, the symptom and the faults involved."""
+    """Return the title of a bug report, which names the program, the symptom and the faults involved."""
     symptom = _name_symptom(witness, material.violation.evidence)
-    headline = shorten(f"{material.system}: {symptom}", MAX_TITLE_CHARACTERS)
+    headline = shorten(f"{_name_program(material)}: {symptom}", MAX_TITLE_CHARACTERS)
     circumstances = _name_circumstances(material)
     harmful_files = material.shrunk.harmful_files or ()
     if len(harmful_files) == 1:
         circumstances += f", when unsynced data of `{harmful_files[0]}` is lost"
     return f"{headline}, {circumstances}"
+
+
+def _name_program(material: Material) -> str:
+    """Return the name by which its maintainers know a server. They don't know that of the user's adapter."""
+    record = material.record
+    if not record.code or not record.outcome or COMPOSE in record.spec.settings:
+        return material.system
+    names = []
+    for program in record.outcome.programs:
+        name = PurePosixPath(program.path).name
+        if INTERPRETER.fullmatch(name):
+            command = material.starts.get(program.node, {}).get("first_command", ())
+            name = next((PurePosixPath(word).name for word in command if SCRIPT.fullmatch(word)), "")
+        names.append(name)
+    return listed(list(dict.fromkeys(names))) if names and all(names) else material.system
 
 
 def _name_symptom(witness: WitnessView, evidence: Evidence) -> str:
@@ -428,7 +451,7 @@ def _steps_of_load(material: Material) -> list[str]:
     rate = f"about {spec.rate:g} a second in all" if spec.rate else "as fast as they are answered"
     step = (
         f"Let {plural(spec.concurrency, 'client')} send {listed(usual)} requests, {rate}, throughout. "
-        "They never retry. The adapter has a short method for each request."
+        "The test calls the adapter's method once for each request."
     )
     return [step]
 

@@ -5,8 +5,10 @@ from typing import Any, ClassVar
 
 import etcd3gw
 
-from splitbrain.servers import ServerNode, Servers, maintenance
+from splitbrain.servers import KnownSymptom, ServerNode, Servers, maintenance
 from splitbrain.servers.lean_http import LeanSession
+
+ISSUES = "https://github.com/etcd-io/etcd/issues"
 
 
 class Etcd(Servers):
@@ -21,6 +23,21 @@ class Etcd(Servers):
     settings = {"serializable": False, "snapshot_count": 10_000}
     variations = {"snapshot_count": (100,)}
     tolerates = (*Servers.tolerates, "power-cut", "slow", "lossy", "slow-disk", "full-disk", "disk-error")
+    known_symptoms: ClassVar[tuple[KnownSymptom, ...]] = (
+        KnownSymptom(
+            "^LIN",
+            "A serializable read may be stale.",
+            "https://etcd.io/docs/v3.5/learning/api_guarantees/",
+            settings={"serializable": True},
+        ),
+        KnownSymptom(
+            "^CRASH.*nil pointer",
+            "A member panics after a defragmentation has failed.",
+            f"{ISSUES}/18810",
+            fixed_in=("3.4.35", "3.5.17"),
+            faults=("defragment",),
+        ),
+    )
 
     def start(self, node: ServerNode) -> list[object]:
         peer = f"http://{node.address}:2380"

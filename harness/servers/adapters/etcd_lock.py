@@ -30,9 +30,9 @@ from typing import Any
 
 import etcd3gw
 
-from splitbrain.servers import Compacted, Failed
+from splitbrain.servers import Compacted, Failed, KnownSymptom
 
-from .etcd import Etcd
+from .etcd import ISSUES, Etcd
 
 
 class EtcdWithLock(Etcd):
@@ -41,6 +41,35 @@ class EtcdWithLock(Etcd):
     name = "etcd"
     workloads = ("register", "read-write", "watch", "lease", "lock")
     settings = {**Etcd.settings, "ttl": 2, "fencing": False}
+    known_symptoms = (
+        *Etcd.known_symptoms,
+        KnownSymptom(
+            "^missed-event",
+            "A watch misses a deletion whose revision is compacted.",
+            f"{ISSUES}/18089",
+            fixed_in=("3.4.36", "3.5.18"),  # the first fix, two releases before, left a case open
+            faults=("compact",),
+        ),
+        KnownSymptom(
+            "^duplicate-event",
+            "A watch goes back in time after its member has received a snapshot.",
+            f"{ISSUES}/15271",
+            fixed_in=("3.4.25", "3.5.8"),
+        ),
+        KnownSymptom(
+            "^early-expiry",
+            "A leader that has stalled revokes leases that are alive.",
+            f"{ISSUES}/15247",
+            fixed_in=("3.4.31", "3.5.13"),
+            faults=("pause", "slow-disk"),
+        ),
+        KnownSymptom(
+            "two holders",
+            "A lease may run out while its holder goes on, so a lock needs fencing.",
+            "https://etcd.io/docs/v3.5/learning/why/#notes-on-the-usage-of-lock-and-lease",
+            settings={"fencing": False},
+        ),
+    )
 
     def put(self, db: Any, key: str, value: int) -> int:
         return int(db.post(db.get_url("kv/put"), json=_base64(key=key, value=value))["header"]["revision"])

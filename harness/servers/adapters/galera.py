@@ -10,8 +10,7 @@ The usual verdicts of `splitbrain run` with MariaDB 10.11.19 and Galera 26.4.23:
         invalid: `lost-write`
 
 Transactions are checked for snapshot isolation. The last run loses writes because the servers run with
-`innodb_flush_log_at_trx_commit=0`, and so don't sync each commit. Jepsen reports the same stale reads and
-lost writes for MariaDB 12.1.2, in <https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2>.
+`innodb_flush_log_at_trx_commit=0`, and so don't sync each commit.
 
 For maintainers: the adapter edits `gvwstate.dat`, so that the cluster survives a total outage.
 """
@@ -22,10 +21,11 @@ For maintainers: the adapter edits `gvwstate.dat`, so that the cluster survives 
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from splitbrain.servers import ServerNode
+from splitbrain.servers import KnownSymptom, ServerNode
 
 from .mariadb import MariaDB
 
+REPORT = "https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2"
 PROVIDER = "/usr/lib*/galera*/libgalera_smm.so"
 """Debian has the library below /usr/lib, and Fedora and its relatives below /usr/lib64."""
 RESTART = """
@@ -58,6 +58,21 @@ class Galera(MariaDB):
     startup = 180.0
     recovery = 15.0
     defaults = {"faults": ("partition",), "concurrency": 9, "operation_timeout": 3}
+    known_symptoms = (
+        KnownSymptom(
+            "^LIN",
+            "A node may answer a read before it has applied a commit of another. Jepsen has reported that.",
+            REPORT,
+            settings={"wsrep_sync_wait": 0},
+        ),
+        KnownSymptom(
+            "^lost",
+            "Commits that no node has synced are lost if all crash. Jepsen has reported that.",
+            REPORT,
+            faults=("blackout", "power-cut"),
+            settings={"innodb_flush_log_at_trx_commit": 0},
+        ),
+    )
 
     @classmethod
     def promised(cls, workload: str, settings: Mapping[str, Any]) -> tuple[str, ...]:

@@ -9,9 +9,10 @@ The usual verdicts of `splitbrain run` with MariaDB 10.11.19:
     run mariadb --workload predicates --faults none --time-limit 5
         invalid: `Write past the snapshot`
 
-Transactions run at repeatable read and are checked for snapshot isolation. By default, if two transactions
-update the same row, the second can overwrite the first without having seen it. With
-`innodb_snapshot_isolation`, the second gets an error instead.
+Transactions run at repeatable read and are checked for snapshot isolation. MariaDB claims that only with
+`innodb_snapshot_isolation`, which is on by default from version 11.6.2. Without it, if two transactions
+update the same row, the second can overwrite the first without having seen it. The adapter leaves that
+variable as it is, unless you set it to `true` or `false`.
 """
 
 import json
@@ -21,7 +22,8 @@ from typing import Any, ClassVar
 
 import pymysql
 
-from splitbrain.servers import Aborted, ServerNode, Servers, maintenance, sql_rows
+from splitbrain.errors import UsageError
+from splitbrain.servers import Aborted, KnownSymptom, ServerNode, Servers, maintenance, sql_rows
 
 STATEMENTS = {
     "r": "SELECT value FROM {cells} WHERE name = %(name)s",
@@ -31,6 +33,12 @@ STATEMENTS = {
 }
 UPSERT = "ON DUPLICATE KEY UPDATE value = %s"
 CONFLICTS = {1020: "record has changed since last read", 1213: "deadlock"}
+NO_SNAPSHOT = "(?i)lost update|read skew|long fork|past the snapshot|key inserted again|^ISO: internal"
+SNAPSHOT_ISOLATION = {
+    None: [],
+    True: ["--innodb-snapshot-isolation=ON"],
+    False: ["--loose-innodb-snapshot-isolation=OFF"],  # "loose" lets versions without the variable start
+}
 
 
 class MariaDB(Servers):
@@ -42,14 +50,29 @@ class MariaDB(Servers):
     packages = {"mariadbd": "mariadb-server", "mariadb-install-db": "mariadb-server"}
     workloads: ClassVar[tuple[str, ...]] = ("rw-register", "list-append", "predicates")
     takes: ClassVar[str | tuple[str, ...]] = ("int64", "negative")
-    settings = {
+    settings: ClassVar[Mapping[str, Any]] = {
         "isolation": "repeatable-read",
         "expect": "snapshot-isolation",
-        "innodb_snapshot_isolation": False,
+        "innodb_snapshot_isolation": None,
     }
     checked_properties = ("snapshot-isolation",)
     tolerates = ("kill", "pause", "power-cut")
     defaults = {"concurrency": 8}
+    known_symptoms: ClassVar[tuple[KnownSymptom, ...]] = (
+        KnownSymptom(
+            NO_SNAPSHOT,
+            "`innodb_snapshot_isolation` is off by default, so writes ignore the snapshot.",
+            "https://jira.mariadb.org/browse/MDEV-35124",
+            fixed_in=("11.6.2",),
+            settings={"isolation": "repeatable-read", "innodb_snapshot_isolation": None},
+        ),
+        KnownSymptom(
+            NO_SNAPSHOT,
+            "Without `innodb_snapshot_isolation`, writes at repeatable read ignore the snapshot.",
+            "https://jira.mariadb.org/browse/MDEV-35124",
+            settings={"isolation": "repeatable-read", "innodb_snapshot_isolation": False},
+        ),
+    )
 
     @classmethod
     def promised(cls, workload: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
@@ -59,13 +82,13 @@ class MariaDB(Servers):
         return [["mariadb-install-db", *self._storage(node), "--skip-test-db", "--skip-name-resolve"]]
 
     def start(self, node: ServerNode) -> list[Any]:
+        if self.settings["innodb_snapshot_isolation"] not in list(SNAPSHOT_ISOLATION):
+            raise UsageError("The setting innodb_snapshot_isolation takes true or false.")
         return [
             "mariadbd", *self._storage(node), f"--bind-address={node.address}", f"--port={node.port}",
             "--socket=socket", "--skip-grant-tables", "--skip-name-resolve",
             f"--transaction-isolation={self.settings['isolation']}",
-            # "loose" lets versions without this variable start, as long as the setting is off.
-            "--innodb-snapshot-isolation=ON" if self.settings["innodb_snapshot_isolation"]
-            else "--loose-innodb-snapshot-isolation=OFF",
+            *SNAPSHOT_ISOLATION[self.settings["innodb_snapshot_isolation"]],
         ]  # fmt: skip
 
     def _storage(self, node: ServerNode) -> list[str]:

@@ -12,7 +12,7 @@ Both are bugs of MinIO, which docs/bugs/minio.md describes.
 
 from typing import Any
 
-from splitbrain.servers import ServerNode
+from splitbrain.servers import KnownSymptom, ServerNode
 from splitbrain.servers.s3 import S3Servers
 
 
@@ -24,6 +24,13 @@ class Minio(S3Servers):
     packages = {"minio": "minio-server from conda-forge, and put it on the PATH"}
     recovery = 15.0
     startup = 60.0
+    known_symptoms = (
+        KnownSymptom(
+            "^LIN.*(?i:if.match)",
+            "A put with `If-Match` succeeds on a key that was deleted.",
+            "https://github.com/minio/minio/issues/21526",
+        ),
+    )
 
     def start(self, node: ServerNode) -> list[Any]:
         drives = [f"http://{peer.address}:{peer.port}{peer.folder}" for peer in node.cluster]

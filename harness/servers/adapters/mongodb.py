@@ -18,7 +18,7 @@ from typing import Any, ClassVar, NamedTuple
 from pymongo import MongoClient
 from pymongo.errors import NotPrimaryError, ServerSelectionTimeoutError
 
-from splitbrain.servers import Aborted, Failed, ServerNode, Servers, maintenance
+from splitbrain.servers import Aborted, Failed, KnownSymptom, ServerNode, Servers, maintenance
 
 NOT_WRITABLE_PRIMARY = 10107
 """The error code with which a member that is no primary rejects a write before executing it."""
@@ -46,6 +46,14 @@ class MongoDB(Servers):
     recovery = 10.0
     startup = 60.0
     defaults = {"faults": ("partition",), "rate": 100}
+    known_symptoms = (
+        KnownSymptom(
+            "^lost|^LIN",
+            "A write with `w=1` may be rolled back in a failover.",
+            "https://www.mongodb.com/docs/manual/core/replica-set-rollbacks/",
+            settings={"w": 1},
+        ),
+    )
 
     def start(self, node: ServerNode) -> list[Any]:
         return [

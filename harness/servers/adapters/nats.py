@@ -2,17 +2,16 @@
 
 The usual verdicts of `splitbrain run` with NATS 2.9.10:
 
-    run nats --time-limit 10
-        invalid: the stream is lost, `did not recover`
-    run nats --workload watch --faults partition,pause --rate 60 --time-limit 15
+    run nats --time-limit 15
         valid
+    run nats --faults blackout --time-limit 10
+        invalid: the stream is lost, `did not recover`
 
-JetStream acknowledges a message before it is synced to disk. The default fault here is `blackout`, a power
-cut of all nodes at once. If that comes soon after the start, even the stream's own definition is lost, and no
-message is accepted any more.
+By default JetStream syncs every two minutes, so it doesn't claim to survive a power cut. If `blackout` cuts
+the power of all nodes soon after the start, even the stream's own definition is lost. From NATS 2.10,
+`--setting sync_interval=always` makes it sync before each acknowledgement.
 
-The run with the workload `watch` is sometimes invalid too. After a partition, two watchers then get different
-messages under one sequence number. The workload `queue` uses a pull consumer with acknowledgements.
+The workload `queue` uses a pull consumer with acknowledgements.
 """
 
 import asyncio
@@ -27,7 +26,7 @@ from nats.js.api import AckPolicy, ConsumerConfig, DeliverPolicy
 from nats.js.errors import NotFoundError
 
 from splitbrain.errors import UsageError
-from splitbrain.servers import Failed, ServerNode, Servers, maintenance
+from splitbrain.servers import Failed, KnownSymptom, ServerNode, Servers, maintenance
 
 
 class Nats(Servers):
@@ -38,12 +37,25 @@ class Nats(Servers):
     packages = {"nats-server": "nats-server"}
     workloads = ("set", "queue", "watch")
     takes = ("int64", "negative", "repeated")
-    tolerates = ("partition", "kill", "pause", "power-cut")
+    settings = {"sync_interval": ""}
+    tolerates = ("partition", "kill", "pause")
     recovery = 10.0
-    defaults = {"faults": ("blackout",), "rate": 100, "operation_timeout": 3}
+    defaults = {"rate": 100, "operation_timeout": 3}
+    known_symptoms = (
+        KnownSymptom(
+            "^lost|^LIVE|^UNREADABLE",
+            "By default JetStream syncs every two minutes, so a power cut may lose what it acknowledged.",
+            "https://docs.nats.io/nats-concepts/jetstream",
+            faults=("power-cut", "blackout"),
+            settings={"sync_interval": ""},
+        ),
+    )
 
     def files(self, node: ServerNode) -> dict[str, str]:
-        return {"nats.conf": "accounts { $SYS { users = [{user: admin, password: admin}] } }\n"}
+        lines = ["accounts { $SYS { users = [{user: admin, password: admin}] } }"]
+        if interval := self.settings["sync_interval"]:
+            lines.append(f"jetstream {{ sync_interval: {json.dumps(interval)} }}")
+        return {"nats.conf": "\n".join(lines) + "\n"}
 
     def start(self, node: ServerNode) -> list[Any]:
         return [

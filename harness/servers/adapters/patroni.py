@@ -20,7 +20,7 @@ from urllib.request import Request, urlopen
 
 import psycopg
 
-from splitbrain.servers import ServerNode, maintenance
+from splitbrain.servers import KnownSymptom, ServerNode, maintenance
 from splitbrain.systems.topology import Up
 
 from .postgresql import PostgreSQL
@@ -43,6 +43,14 @@ class Patroni(PostgreSQL):
     startup = 180.0
     recovery = RAISED_TTL_SECONDS + 15.0
     defaults = {"faults": ("partition",), "rate": 50, "operation_timeout": 3}
+    known_symptoms = (
+        KnownSymptom(
+            "^lost",
+            "With asynchronous replication, a failover may lose committed transactions.",
+            "https://patroni.readthedocs.io/en/latest/replication_modes.html",
+            settings={"synchronous": False},
+        ),
+    )
 
     @staticmethod
     def serves(up: Up) -> bool:

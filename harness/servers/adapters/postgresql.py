@@ -10,15 +10,10 @@ The usual verdicts of `splitbrain run` with PostgreSQL 15.18:
         invalid: `lost update`
     run postgresql --workload predicates --faults kill --time-limit 6
         valid
-    run postgresql --workload set --faults power-cut --spare postmaster.pid --time-limit 15
+    run postgresql --workload set --faults power-cut --time-limit 15
         valid
-    run postgresql --workload set --setting synchronous_commit=off --faults power-cut --spare postmaster.pid
+    run postgresql --workload set --setting synchronous_commit=off --faults power-cut
         invalid: `lost-write`
-
-Runs with power cuts often end as a CRASH. If the power fails just as PostgreSQL starts, its file
-`postmaster.pid` can be left empty. It then refuses to start until someone deletes that file. With
-`--spare postmaster.pid`, a power cut keeps what was written to it. The crash is then rare: it needs a cut
-between the creation of that file and its first write.
 
 The setting `isolation` chooses the level at which transactions run. They are checked for serializability
 whatever you choose, which is why the weaker levels fail above. To check for another level, add
@@ -30,7 +25,7 @@ from typing import Any, ClassVar, TypeAlias
 
 import psycopg
 
-from splitbrain.servers import Aborted, ServerNode, ServerRole, Servers, maintenance, sql_rows
+from splitbrain.servers import Aborted, KnownSymptom, ServerNode, ServerRole, Servers, maintenance, sql_rows
 
 Db: TypeAlias = psycopg.Connection[Any]
 STATEMENTS = {
@@ -42,6 +37,9 @@ STATEMENTS = {
 }
 UPSERT = "ON CONFLICT (name, id) DO UPDATE SET value = %s"
 CONFLICTS = (psycopg.errors.SerializationFailure, psycopg.errors.DeadlockDetected)
+RESTART = 'grep -qs "^[0-9]" "$0" || rm -f "$0"; exec "$@"'
+"""Removes a pid file that a power cut has left without a pid, as Debian's `pg_ctlcluster` does."""
+MANUAL = "https://www.postgresql.org/docs/current"
 
 
 class PostgreSQL(Servers):
@@ -59,6 +57,28 @@ class PostgreSQL(Servers):
     tolerates = ("kill", "pause", "power-cut")
     recovery = 10.0  # after a crash it syncs a thousand files, one by one
     defaults = {"concurrency": 8}
+    known_symptoms: ClassVar[tuple[KnownSymptom, ...]] = (
+        KnownSymptom(
+            "^lost",
+            "With `synchronous_commit=off`, a crash may lose the latest commits.",
+            f"{MANUAL}/wal-async-commit.html",
+            faults=("kill", "power-cut", "blackout"),
+            settings={"synchronous_commit": "off"},
+        ),
+        KnownSymptom(
+            "write skew|read-only anomaly",
+            "Repeatable read is snapshot isolation, which allows write skew.",
+            f"{MANUAL}/transaction-iso.html",
+            settings={"isolation": "repeatable-read"},
+        ),
+        KnownSymptom(
+            "write skew|read-only anomaly|lost update|read skew|fractured|long fork|non-repeatable|phantom"
+            "|past the snapshot|^ISO: internal",
+            "At read committed, each statement of a transaction has a snapshot of its own.",
+            f"{MANUAL}/transaction-iso.html",
+            settings={"isolation": "read-committed"},
+        ),
+    )
 
     @classmethod
     def promised(cls, workload: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
@@ -79,7 +99,9 @@ class PostgreSQL(Servers):
             "synchronous_commit": self.settings["synchronous_commit"],
             "deadlock_timeout": "20ms",
         }
-        return ["postgres", "-D", node.folder / "data", *(f"--{k}={v}" for k, v in options.items())]
+        data = node.folder / "data"
+        server = ["postgres", "-D", data, *(f"--{k}={v}" for k, v in options.items())]
+        return server if node.first_incarnation else ["sh", "-c", RESTART, data / "postmaster.pid", *server]
 
     def connect(self, node: ServerNode, timeout: float) -> Db:
         return psycopg.connect(

@@ -19,7 +19,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 from redis.sentinel import MasterNotFoundError, Sentinel
 
-from splitbrain.servers import Failed, ServerNode, Servers, maintenance
+from splitbrain.servers import Failed, KnownSymptom, ServerNode, Servers, maintenance
 from splitbrain.systems.topology import Up
 
 
@@ -42,6 +42,13 @@ class RedisSentinel(Servers):
     takes = ("int64", "negative", "repeated")
     tolerates = ("partition", "kill", "pause")
     defaults = {"faults": ("partition",), "concurrency": 6}
+    known_symptoms = (
+        KnownSymptom(
+            "^lost",
+            "Replication is asynchronous, so a failover may lose acknowledged writes.",
+            "https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/",
+        ),
+    )
 
     @staticmethod
     def serves(up: Up) -> bool:

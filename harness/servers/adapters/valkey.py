@@ -19,7 +19,7 @@ from redis.backoff import NoBackoff
 from redis.exceptions import BusyLoadingError, ClusterDownError, MovedError
 from redis.retry import Retry
 
-from splitbrain.servers import Failed, ServerNode, Servers, maintenance
+from splitbrain.servers import Failed, KnownSymptom, ServerNode, Servers, maintenance
 from splitbrain.systems.topology import Up
 
 CAS = (
@@ -77,6 +77,16 @@ class Valkey(Servers):
     defaults = {"rate": 100, "concurrency": 6, "workload_options": {"register": {"cas_absent": True}}}
     settings = {"appendfsync": "always", "auto-aof-rewrite-min-size": "64mb", "aof-use-rdb-preamble": "yes"}
     variations = {"auto-aof-rewrite-min-size": ("4kb",), "aof-use-rdb-preamble": ("no",)}
+    known_symptoms = tuple(
+        KnownSymptom(
+            "^lost|^LIN",
+            f"With `appendfsync={when}`, a power cut may lose the latest writes.",
+            "https://redis.io/docs/latest/operate/oss_and_stack/management/persistence/",
+            faults=("power-cut", "blackout"),
+            settings={"appendfsync": when},
+        )
+        for when in ("everysec", "no")
+    )
 
     def start(self, node: ServerNode) -> list[Any]:
         options = {"bind": node.address, "protected-mode": "no", "save": "", "appendonly": "yes"}

@@ -18,7 +18,7 @@ from typing import Any
 from kazoo.client import KazooClient
 from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError
 
-from splitbrain.servers import Aborted, ServerNode, Servers
+from splitbrain.servers import Aborted, KnownSymptom, ServerNode, Servers
 
 JAR = "/usr/share/java/zookeeper.jar"
 
@@ -35,6 +35,14 @@ class ZooKeeper(Servers):
     tolerates = ("partition", "kill", "pause", "slow")
     recovery = 10.0  # an election among JVMs that have just started, and then a new session of the client
     defaults = {"faults": ("partition", "slow"), "concurrency": 12}
+    known_symptoms = (
+        KnownSymptom(
+            "^LIN",
+            "A server answers reads from its own copy, which may be stale.",
+            "https://zookeeper.apache.org/doc/current/zookeeperInternals.html#sc_consistency",
+            settings={"sync": False},
+        ),
+    )
 
     def files(self, node: ServerNode) -> dict[Any, str]:
         lines = [

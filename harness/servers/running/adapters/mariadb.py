@@ -82,7 +82,7 @@ class RunningMariaDB(MariaDB):
             with self._abandoning(db), db.cursor() as cursor:
                 cursor.execute(f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
                 cursor.execute("SET SESSION innodb_lock_wait_timeout = 1, lock_wait_timeout = 1")
-                if self.settings["innodb_snapshot_isolation"]:
+                if self.settings["innodb_snapshot_isolation"] is True:
                     cursor.execute("SET SESSION innodb_snapshot_isolation = ON")
                 self._books.name_server(db, _ask(db, "SELECT @@GLOBAL.server_id"))
         except BaseException:
