@@ -42,7 +42,7 @@ class KnownSymptom:
 
     def __post_init__(self) -> None:
         re.compile(self.pattern)
-        if not isinstance(self.fixed_in, tuple | list) or not isinstance(self.faults, tuple | list):
+        if str in (type(self.fixed_in), type(self.faults)):
             raise TypeError('`fixed_in` and `faults` are tuples, such as ("3.5.17",)')
         for version in filter(None, (self.since, *self.fixed_in)):
             if not _numbers(version):
@@ -75,7 +75,7 @@ class KnownSymptom:
 
 
 def known_upstream(run: StoredRun, violations: Sequence[Violation]) -> Iterator[dict[str, Any]]:
-    """Yield the entries of `context.upstream`: one for each kind of violation of which all are known."""
+    """Yield the entries of `context.upstream`: at most one for each kind of violation."""
     system = run.resolved.system
     symptoms: Sequence[KnownSymptom] = getattr(system, "known_symptoms", ())
     faults = {record.fault.rpartition(":")[2] for record in run.outcome.faults if record.began is not None}
@@ -88,8 +88,10 @@ def known_upstream(run: StoredRun, violations: Sequence[Violation]) -> Iterator[
             for violation in violations
             if violation.kind == kind
         ]
-        if all(fitting) and (first := fitting[0]):
-            yield {"kind": kind, "sentence": first.told, "link": first.link, "is_fixed": bool(first.fixed_in)}
+        if first := next(filter(None, fitting), None):
+            rest = f" That may not explain {fitting.count(None)} of these {len(fitting)} violations."
+            sentence = first.told + rest * (None in fitting)
+            yield {"kind": kind, "sentence": sentence, "link": first.link, "is_fixed": bool(first.fixed_in)}
 
 
 def _numbers(version: str) -> tuple[int, ...]:

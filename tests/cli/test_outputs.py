@@ -157,7 +157,7 @@ def test_each_option_before_each_subcommand_is_passed_on_or_refused(capsys, monk
             [each for each in group.params if each.expose_value] if isinstance(group, click.Group) else ()
         )
         for option in options:
-            value = {"--since": "2027-01-01", "--limit": "5"}.get(option.opts[0], "other")
+            value = {"--since": "2027-01-01", "--limit": "5", "--exit-code": "2"}.get(option.opts[0], "other")
             value = getattr(option.type, "choices", [value])[-1]
             for inner in group.commands.values():
                 got = {}

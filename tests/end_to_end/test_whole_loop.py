@@ -202,4 +202,4 @@ def test_a_failure_is_read_anywhere_and_each_printed_command_works(writer, shape
         assert which in desk.type("replay", run / "replay.json", codes=[1])
         reader.type(desk, "explain", run / "replay.json")
     reader.type(desk, "report", run, "--issue", "bug report")
-    assert (desk.folder / "bug report/issue.md").read_text().startswith(("# forgetful: ", "# store: "))
+    assert re.match(r"# (forgetful|store|\S+\.py): ", (desk.folder / "bug report/issue.md").read_text())

@@ -86,4 +86,7 @@ def test_a_known_anomaly_does_not_speak_for_a_new_one_of_its_kind():
     outcome = SimpleNamespace(faults=(), programs=())
     run = SimpleNamespace(resolved=SimpleNamespace(system=system), outcome=outcome, spec=system)
     old, new = Violation("ISO", "lost update"), Violation("ISO", "aborted read")
-    assert [len(list(known_upstream(run, found))) for found in ([old], [old, new])] == [1, 0]
+    told = [
+        [known["sentence"] for known in known_upstream(run, found)] for found in ([new], [old], [new, old])
+    ]
+    assert told == [[], [""], [" That may not explain 1 of these 2 violations."]]

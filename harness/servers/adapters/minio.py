@@ -26,9 +26,10 @@ class Minio(S3Servers):
     startup = 60.0
     known_symptoms = (
         KnownSymptom(
-            "^LIN.*(?i:if.match)",
+            "^LIN.*overwritten by delete.* began its cas",
             "A put with `If-Match` succeeds on a key that was deleted.",
             "https://github.com/minio/minio/issues/21526",
+            fixed_in=("2025-10-15",),
         ),
     )
 
