@@ -1,6 +1,5 @@
 """Each run that an adapter lists has its verdict on the real server. CI runs five; the others are nightly."""
 
-import json
 import re
 import shutil
 import subprocess
@@ -25,19 +24,6 @@ IN_CI = (
 )
 
 
-def has_two_messages_under_one_number(run, _violations):
-    """Look at the history itself, since it is chance which anomalies follow from that."""
-    messages = set()
-    for event in map(json.loads, (run / "history.jsonl").read_text().splitlines()):
-        if event["type"] == "ok" and event["f"] == "poll":
-            messages.update(map(tuple, event["value"]))
-    return len({number for number, _key, _value in messages}) < len(messages)
-
-
-OCCASIONAL_BUGS = {"nats": has_two_messages_under_one_number}
-"""How to recognise those bugs on the page that end some runs of a valid row."""
-
-
 def needs(name):
     if subprocess.run(["unshare", "--net", "true"], capture_output=True, check=False).returncode:
         pytest.skip("this needs root and network namespaces")
@@ -56,11 +42,10 @@ def comes_out(judged):
     def run(arguments, words):
         """A valid row has one seed, unless it meets a known bug. An anomaly's row has three."""
         needs(arguments[0])
-        occasional = OCCASIONAL_BUGS.get(arguments[0])
         for seed in (1, 2, 3):
             ended = judged("run", *arguments, "--seed", seed)
             found = [f"{each['kind']} {each['summary']}" for each in ended.verdict.get("violations", ())]
-            if occasional and found and occasional(ended.run, ended.verdict["violations"]):
+            if not words and ended.verdict.get("context", {}).get("upstream"):
                 continue
             assert ended.code in ((0, 1, 2) if words else (0,)), ended.out + ended.err
             if not words or any(words in each for each in found):

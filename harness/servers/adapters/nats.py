@@ -11,7 +11,9 @@ By default JetStream syncs every two minutes, so it doesn't claim to survive a p
 the power of all nodes soon after the start, even the stream's own definition is lost. From NATS 2.10,
 `--setting sync_interval=always` makes it sync before each acknowledgement.
 
-The workload `queue` uses a pull consumer with acknowledgements.
+With `--workload watch --faults partition,pause --rate 60 --time-limit 15`, NATS 2.9.10 was invalid in 4 of 4
+runs: watchers got different messages under one sequence number. Four runs of NATS 2.10.27 from Debian 13 had
+no violation, although one of them was unknown. The workload `queue` uses a pull consumer with acknowledgements.
 """
 
 import asyncio
@@ -48,6 +50,13 @@ class Nats(Servers):
             "https://docs.nats.io/nats-concepts/jetstream",
             faults=("power-cut", "blackout"),
             settings={"sync_interval": ""},
+        ),
+        KnownSymptom(
+            "^(conflicting-revision|missed-event|unexpected-event)",
+            "Replicas of a stream may hold different messages under one number.",
+            "https://github.com/nats-io/nats-server/pull/5939",
+            fixed_in=("2.10.27",),  # the oldest release in which we did not see it
+            faults=("partition", "pause"),
         ),
     )
 
