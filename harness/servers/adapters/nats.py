@@ -2,18 +2,19 @@
 
 The usual verdicts of `splitbrain run` with NATS 2.9.10:
 
-    run nats --time-limit 15
+    run nats --time-limit 10
         valid
     run nats --faults blackout --time-limit 10
         invalid: the stream is lost, `did not recover`
+    run nats --workload watch --faults partition,pause --rate 60 --time-limit 15
+        invalid: two messages have one `revision`
 
 By default JetStream syncs every two minutes, so it doesn't claim to survive a power cut. If `blackout` cuts
 the power of all nodes soon after the start, even the stream's own definition is lost. From NATS 2.10,
 `--setting sync_interval=always` makes it sync before each acknowledgement.
 
-With `--workload watch --faults partition,pause --rate 60 --time-limit 15`, NATS 2.9.10 was invalid in 4 of 4
-runs: watchers got different messages under one sequence number. Four runs of NATS 2.10.27 from Debian 13 had
-no violation, although one of them was unknown. The workload `queue` uses a pull consumer with acknowledgements.
+The run with `watch` was invalid in 4 of 4 tries. NATS 2.10.27 from Debian 13 had no violation in 4 tries, of
+which one was unknown. The workload `queue` uses a pull consumer with acknowledgements.
 """
 
 import asyncio
