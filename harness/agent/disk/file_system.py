@@ -188,6 +188,24 @@ class FileSystem:
             os.utime(inode.link, ns=(accessed, modified))
         return fuse.attributes(inode.stat())
 
+    # Extended attributes are durable at once, as the other attributes are.
+
+    def setxattr(self, request: FuseRequest, size: int, flags: int, name: str) -> bytes:
+        value = request.data.partition(b"\0")[2][:size]
+        os.setxattr(self.inodes[request.node].link, name, value, flags)
+        return b""
+
+    def getxattr(self, request: FuseRequest, size: int, name: str) -> bytes:
+        return fuse.within(size, os.getxattr(self.inodes[request.node].link, name))
+
+    def listxattr(self, request: FuseRequest, size: int) -> bytes:
+        names = os.listxattr(self.inodes[request.node].link)
+        return fuse.within(size, b"".join(os.fsencode(name) + b"\0" for name in names))
+
+    def removexattr(self, request: FuseRequest, name: str) -> bytes:
+        os.removexattr(self.inodes[request.node].link, name)
+        return b""
+
     def readlink(self, request: FuseRequest) -> bytes:
         return os.readlink(b"", dir_fd=self.inodes[request.node].descriptor)
 

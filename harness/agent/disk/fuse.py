@@ -31,6 +31,11 @@ CACHE_NANOSECONDS = 100_000_000
 """How long the kernel may cache names and attributes. It drops cached contents whenever a file is opened."""
 
 BIG_WRITES, PARALLEL_DIROPS = 1 << 5, 1 << 18
+HANDLE_KILLPRIV_V2 = 1 << 28
+"""Without it, the kernel asks for the attribute `security.capability` before every write.
+
+It leaves clearing the setuid bit to us, which has no effect on this mount anyway.
+"""
 WRITE_CACHE = 1
 """The flag of a write that flushes a page of a memory mapping."""
 
@@ -66,6 +71,10 @@ _OPERATIONS = {
         (17, "statfs", "", 0),
         (18, "release", "", 0),
         (20, "fsync", "", 0),
+        (21, "setxattr", "II", 1),
+        (22, "getxattr", "I4x", 1),
+        (23, "listxattr", "I4x", 0),
+        (24, "removexattr", "", 1),
         (26, "init", "8xII", 0),
         (27, "opendir", "", 0),
         (28, "readdir", "QQI", 0),
@@ -168,7 +177,7 @@ def _parse(message: memoryview) -> FuseRequest:
 
 
 def _negotiate(readahead: int, offered: int) -> bytes:
-    features = offered & (BIG_WRITES | PARALLEL_DIROPS)
+    features = offered & (BIG_WRITES | PARALLEL_DIROPS | HANDLE_KILLPRIV_V2)
     # With no limit on background requests, they reach us in the order in which they were made.
     unlimited = 0xFFFF
     return pack("=4I2H2I36x", *VERSION, readahead, features, unlimited, unlimited, MAX_WRITE_BYTES, 1)
@@ -203,6 +212,13 @@ def opened(handle: int = 0) -> bytes:
 def written(count: int) -> bytes:
     """Return a `fuse_write_out`."""
     return pack("=I4x", count)
+
+
+def within(size: int, value: bytes) -> bytes:
+    """Return the reply to `getxattr` or `listxattr`: the value, or its length if the caller's `size` is 0."""
+    if size and len(value) > size:
+        raise OSError(errno.ERANGE, "the caller's buffer is too small")
+    return value if size else pack("=I4x", len(value))
 
 
 def position(offset: int) -> bytes:

@@ -154,5 +154,5 @@ def _restore(inode: Inode, path: str) -> None:
             shutil.copyfile(inode.link, path)
         else:
             os.mknod(path, found.st_mode, found.st_rdev)
-        Path(path).chmod(stat.S_IMODE(found.st_mode))
+        shutil.copystat(inode.link, path)  # with the extended attributes
     os.chown(path, found.st_uid, found.st_gid, follow_symlinks=False)

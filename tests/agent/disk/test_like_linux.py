@@ -171,6 +171,15 @@ class BothFolders(RuleBasedStateMachine):
     def lock(self, slot, how):
         self.both(lambda side: fcntl.flock(side[slot], how | fcntl.LOCK_NB))
 
+    @rule(name=NAMES, value=st.none() | st.binary(max_size=300), flags=st.integers(0, 2))
+    def change_an_extended_attribute(self, name, value, flags):
+        if value is None:
+            self.both(lambda side: os.removexattr(side.root / name, "user.sum"))
+        else:
+            self.both(lambda side: os.setxattr(side.root / name, "user.sum", value, flags))
+        self.both(lambda side: os.listxattr(side.root / name))
+        self.both(lambda side: os.getxattr(side.root / name, "user.sum"))
+
     @rule(old=NAMES, new=NAMES, flags=st.integers(0, 2))
     def rename(self, old, new, flags):
         self.both(lambda side: call("renameat2", AT_FDCWD, side.bytes(old), AT_FDCWD, side.bytes(new), flags))
@@ -210,16 +219,9 @@ def test_every_call_has_the_result_that_it_has_on_a_real_folder(disk, tmp_path, 
         )
 
 
-@pytest.mark.parametrize(
-    "act",
-    [
-        lambda file: call("fallocate", file, 3, ctypes.c_int64(0), ctypes.c_int64(1)),  # punches a hole
-        lambda file: os.setxattr(file, "user.name", b"value"),
-    ],
-)
-def test_what_the_disk_cannot_do_is_refused_as_on_other_file_systems(disk, act):
+def test_punching_a_hole_is_refused_as_on_other_file_systems(disk):
     with (disk.path / "file").open("wb") as file, pytest.raises(OSError, match="not supported"):
-        act(file.fileno())
+        call("fallocate", file.fileno(), 3, ctypes.c_int64(0), ctypes.c_int64(1))
 
 
 def test_a_folder_of_many_files_is_listed_whole(disk):
