@@ -53,6 +53,7 @@ from .key_value import KeyValueMachine, KeyValueRequests
 from .node import Node, Request
 from .program import Program
 from .properties import Broken, Property, Run
+from .same_state import SameState
 from .system import Bug, Leader, NotePattern, System
 from .topology import Role, Up, is_majority
 from .transactions import Transactions, act, fits
@@ -88,6 +89,7 @@ __all__ = [
     "Requests",
     "Role",
     "Run",
+    "SameState",
     "Service",
     "System",
     "Transactions",

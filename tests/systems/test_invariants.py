@@ -11,6 +11,7 @@ from splitbrain.search.generate.space import Limits
 from splitbrain.search.task import Task
 from splitbrain.simulation.repetition import repeat
 from splitbrain.simulation.replay_file import read_replay
+from splitbrain.systems import KeyValueMachine, Node, Role, SameState, System
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.kv.system import KvSystem
 from splitbrain.systems.multipaxos import MultiPaxos, Server
@@ -216,6 +217,82 @@ def forget_a_commit(cluster):
     cluster.run(0.3)
 
 
+class Drifting(KeyValueMachine):
+    """Each replica has a number of its own in its state."""
+
+    def __init__(self):
+        super().__init__()
+        self.replica = id(self)
+
+    def snapshot(self):
+        return [super().snapshot(), self.replica]
+
+
+class DriftingRaft(RaftNode):
+    machine = Drifting
+
+
+class DriftingServer(Server):
+    machine = Drifting
+
+
+def write_often(cluster):
+    for value in range(8):
+        cluster.call("write", "x", value, at=cluster.leader())
+    cluster.run(0.2)
+
+
+class ChangesTwice(RaftNode):
+    def is_change_under_way(self, leadership):
+        return False
+
+
+def remove_two_at_once(cluster):
+    write(cluster)
+    leader = cluster.leader()
+    cluster.isolate(leader)
+    for server in cluster.others(leader):
+        cluster.administer({"type": "remove_server", "server": server}, at=leader, within=0.01)
+
+
+class LeaseForEver(RaftNode):
+    def holds_lease(self, leadership):
+        return True
+
+    def lease_start(self, leadership):
+        return self.clock.steady
+
+
+def read_at_a_deposed_leader(cluster):
+    write(cluster)
+    old = cluster.leader()
+    pause = cluster.begin("pause", old)
+    cluster.isolate(old)
+    cluster.leader(other_than=old)
+    cluster.end(pause)
+    for _ in range(3):
+        cluster.invoke("read", "x", at=old)
+        cluster.run(0.005)
+
+
+class ReadsTakeNoLock(Participant):
+    def on_prepare(self, src, txn, key, actions):
+        if all(f == "r" for _, f, *_ in actions):
+            results = [[position, self.cells.get(f"{key}/{cell}")] for position, _, cell, _ in actions]
+            self.send(src, "vote", txn=txn, yes=True, results=results)
+        else:
+            super().on_prepare(src, txn, key, actions)
+
+
+def write_between_two_reads(cluster):
+    cluster.drop("prepare", dest="participant2")
+    cluster.invoke("txn", "k", [["r", "a", None], ["r", "b", None]])
+    cluster.run(0.05)
+    for cell in "ab":
+        cluster.invoke("txn", "k", [["append", cell, 1]])
+    cluster.run(0.05)
+
+
 OPTIONS = {
     RaftSystem: {"nodes": 3},
     Paxos: {"settings": {"compact_after": 2}},
@@ -335,6 +412,25 @@ SCENARIOS = [
         '"x" was 1 in its memory, and null on its disk',
     ),
     ("durable-answer", KvSystem, "server", ReadsAtOnce, read_an_unsynced_write, "null on its disk"),
+    ("same-state", RaftSystem, "server", DriftingRaft, write_often, r"other values than n\d had"),
+    ("same-state", MultiPaxos, "server", DriftingServer, write_often, r"other values than n\d had"),
+    (
+        "majorities-overlap",
+        RaftSystem,
+        "server",
+        ChangesTwice,
+        remove_two_at_once,
+        "members are n1, n2 and n3",
+    ),
+    ("lease-ends-first", RaftSystem, "server", LeaseForEver, read_at_a_deposed_leader, "elected in term"),
+    (
+        "two-phase-locking",
+        TwoPhaseCommit,
+        "participant",
+        ReadsTakeNoLock,
+        write_between_two_reads,
+        "undecided",
+    ),
 ]
 
 
@@ -357,6 +453,45 @@ def test_an_invariant_is_broken_at_its_step(invariant, system, role, node, scena
     broken = broken_after(scenario, with_node(system, role, node), **OPTIONS[system])
     assert re.search(explanation, broken[invariant])
     assert broken_after(scenario, system, **OPTIONS[system]) == {}
+
+
+class Follower(Node):
+    """A replica of a user's own, which n1 sends each command."""
+
+    checked_invariants = (SameState,)
+
+    def setup(self):
+        self.state_machine, self.applied_index = KeyValueMachine(), 0
+
+    def serve_any(self, request, operation):
+        self.send(self.peers, "command", command=operation)
+        self.reply(request, self.on_command(self.name, operation))
+
+    def on_command(self, src, command):
+        self.applied_index += 1
+        self.note("applied")
+        return self.state_machine.apply(command)
+
+
+class Rounding(Follower):
+    def on_command(self, src, command):
+        return super().on_command(src, command if src == self.name else {**command, "value": 0})
+
+
+class Followers(System):
+    name, summary = "followers", "replicas of one's own"
+    roles = {"server": Role(Follower, 2)}
+
+
+def test_a_users_own_replicas_are_compared_by_their_state():
+    def write_at_n1(cluster):
+        for value in range(1, 5):
+            cluster.call("write", "x", value, at="n1")
+        cluster.run(0.1)
+
+    assert broken_after(write_at_n1, Followers) == {}
+    broken = broken_after(write_at_n1, with_node(Followers, "server", Rounding))
+    assert broken == {"same-state": "n2: After 4 commands it has other values than n1 had there."}
 
 
 def test_a_subclass_that_tolerates_no_power_cut_is_not_held_to_durability():
