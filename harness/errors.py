@@ -75,6 +75,14 @@ class UsageError(CommandError):
     exit_code = USAGE
 
 
+class UserCodeError(UsageError):
+    """Raised when a user's fault or workload has a mistake that shows only during a run."""
+
+
+class FailedStartError(UsageError):
+    """Raised when a user's program or server exits as it starts, or never comes up."""
+
+
 class UnavailableFaultError(UsageError):
     """Raised when a host can't inject some of the faults of a run.
 

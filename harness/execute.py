@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING
 
 from .backends.capabilities import is_simulated
 from .backends.netns.network import as_root, become_root
-from .errors import UnavailableFaultError, UsageError
+from .errors import FailedStartError, UnavailableFaultError, UsageError
 from .faults.claims import left_out_in_words
 from .judging.judge import judge
 from .plugins.allowed_code import guard_of_test
 from .plugins.loaded_code import one_version
 from .plugins.source_files import LOADING
+from .runner.deployment import has_unasked_disk
 from .runner.prepare import Prepared, prepare, prepare_again
 from .runner.run import execute
 from .simulation.stored_run import execute_simulated
@@ -31,6 +32,11 @@ if TYPE_CHECKING:
     from .spec.run_spec import RunSpec
     from .store.stored_verdict import StoredVerdict
     from .verdict import Verdict
+
+ON_THE_USUAL_DISK = (
+    "A server did not start on splitbrain's own file system. The run begins again on the usual disk, where "
+    "no kill can wait for a disk call."
+)
 
 
 def run_as_child(options: RunOptions, store: Path, *, fail_fast: bool = False) -> StoredVerdict:
@@ -54,22 +60,32 @@ def execute_run(
     """Carry out a prepared run on its backend, and return its verdict and its folder.
 
     `watch` is called as the run goes on. If a host doesn't support one of the default faults, the run begins
-    again without that fault, and `say` is called with a sentence that explains this.
+    again without that fault. So it does on the usual disk, if a server can't start on ours and no fault that
+    was asked for needs that. `say` is then called with a sentence that explains this.
     """
     lacks: set[str] = set()
     while True:
         try:
             return _execute(prepared, store, watch, fail_fast=fail_fast)
         except UnavailableFaultError as error:
-            if prepared.with_default_faults is None or lacks.issuperset(error.lacks):
+            asked = prepared.drawn_from
+            if asked is None or asked.faults is not None or lacks.issuperset(error.lacks):
                 raise
             lacks.update(error.lacks)
-            fewer = prepare(prepared.with_default_faults, lacks)
+            fewer = prepare(asked, lacks)
             left_out = prepared.spec.plan.fault_names - fewer.spec.plan.fault_names
             if not (left_out and fewer.spec.plan.faults):
                 raise
             say(left_out_in_words(left_out, error.why))
-            say(describe(prepared := replace(fewer, leave_running=prepared.leave_running)))
+        except FailedStartError:
+            asked = prepared.drawn_from
+            if asked is None or "disks" in lacks or not has_unasked_disk(prepared.resolved, prepared.spec):
+                raise
+            lacks.add("disks")
+            fewer = prepare(asked, lacks)
+            say(ON_THE_USUAL_DISK)
+        prepared = replace(fewer, leave_running=prepared.leave_running)
+        say(describe(prepared))
 
 
 def _execute(

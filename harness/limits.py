@@ -60,8 +60,8 @@ DURATION = Limit("the duration of a run", 1_000_000, "s")
 """This holds for every option that takes seconds, and for the times in a plan."""
 OPERATIONS = Limit("operations in a run", 100_000_000)
 """This is the duration times `--rate`, where a rate counts as at most 100,000 a second."""
-FAULTS = Limit("faults in a plan", 25_000)
-"""A random plan has up to 40 faults a minute, so every system can be run for ten hours."""
+FAULTS = Limit("faults in a plan", 50_000)
+"""A random plan has up to 80 faults a minute, so every system can be run for ten hours."""
 TRIALS = Limit("trials in a plan", 10_000)
 TESTS = Limit("tests in a campaign", 10_000)
 """Each combination of the values in `[[tests]]` is a test."""

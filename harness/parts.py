@@ -19,7 +19,12 @@ if TYPE_CHECKING:
     from .servers.deployment import AdapterServers, servers_may_mount
     from .servers.endpoints import hide_passwords, secrets_forgotten
     from .servers.faults.administration import throughout
-    from .servers.faults.lookup import faults_of_servers, judge_roles, roles_that_tolerate
+    from .servers.faults.lookup import (
+        faults_of_servers,
+        judge_roles,
+        roles_start_together,
+        roles_that_tolerate,
+    )
     from .servers.idle.remarks import judge_idle_time
     from .servers.idle.skipper import Skipper
     from .servers.idle.skipping_waits import SkippingWaits
@@ -45,6 +50,7 @@ SEAMS = {
     "throughout": "servers.faults.administration:throughout",
     "judge_roles": "servers.faults.lookup:judge_roles",
     "faults_of_servers": "servers.faults.lookup:faults_of_servers",
+    "roles_start_together": "servers.faults.lookup:roles_start_together",
     "roles_that_tolerate": "servers.faults.lookup:roles_that_tolerate",
     "role_source": "servers.role_sources:role_source",
     # A running system (`--at`), or a witness of `splitbrain sql`.

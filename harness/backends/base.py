@@ -281,6 +281,7 @@ class Call:
 
     The arguments must be JSON. If the method has a parameter `random`, it also gets a `random.Random` that
     follows from the run's seed. It is called again while it raises or returns False, for up to ten seconds.
+    A call that doesn't return is given up after 30 s and twice the adapter's `startup`.
     `undo` names a method that is called without arguments when the fault ends.
 
     For maintainers: the outcome is that of a `Maintain` with one call.
@@ -290,6 +291,17 @@ class Call:
     method: str
     arguments: Sequence[Any] = ()
     undo: str | None = None
+
+
+@dataclass(frozen=True)
+class MayExit:
+    """A step that allows a server to exit by itself from now on, as after its removal from a cluster.
+
+    Put it before the step that makes the server exit. The server need not answer meanwhile, and is started
+    again when the fault ends. A crash, such as a segmentation fault, is still a violation.
+    """
+
+    node: str
 
 
 @dataclass(frozen=True)
@@ -368,6 +380,7 @@ Action: TypeAlias = (
     | Forge
     | Harass
     | Call
+    | MayExit
     | Maintain
     | ChangeMembers
     | ChangeBuild

@@ -6,15 +6,17 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from msgspec import UNSET
-from msgspec.structs import asdict
+from msgspec.structs import asdict, replace
 
 from ..backends.hosts.failures import refuse
 from ..plugins import registry
 from ..report.campaign_summary import DescribedTest, Outline, PlannedTest
+from ..runner.expected_time import expected_time
+from ..runner.prepare import prepare
 from ..search.extent import LEAST_RUNS
 from ..store.findings.states import CLOSED
 from .retests import due_retests
-from .schedule import Share
+from .schedule import ASSUMED_OVERHEAD_SECONDS, Share
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -33,15 +35,21 @@ def outline_of(campaign: Campaign) -> Outline:
     weights = sum(test.weight for test in tests)
     return Outline(
         plan=campaign.record.source,
-        tests=tuple(
-            PlannedTest(**asdict(_described(test)), share=test.weight / weights, runs=test.runs)
-            for test in tests
-        ),
+        tests=tuple(_planned(test, test.weight / weights, campaign.plan) for test in tests),
         canaries=tuple(_described(test) for test in campaign.tests if test.canary),
         replays=tuple(due.finding.id for due in due_retests(campaign) if due.finding.state not in CLOSED),
         resumes=campaign.folder.name if campaign.goes_on else None,
         warnings=(*_warnings(campaign.plan, campaign.tests), *_about_hosts(campaign.tests)),
     )
+
+
+def _planned(test: Test, share: float, plan: CampaignPlan) -> PlannedTest:
+    planned = PlannedTest(**asdict(_described(test)), share=share, runs=test.runs)
+    if test.shares_machine or plan.hours is None:
+        return planned
+    time = expected_time(prepare(test.options(seed=0)))
+    fitting = int(share * 3600 * plan.hours / (time.usual + ASSUMED_OVERHEAD_SECONDS))
+    return replace(planned, runs_that_fit=fitting, longest_run=round(time.longest + ASSUMED_OVERHEAD_SECONDS))
 
 
 def _described(test: Test) -> DescribedTest:

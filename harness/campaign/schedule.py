@@ -19,6 +19,7 @@ from __future__ import annotations
 from math import ceil, inf
 from typing import TYPE_CHECKING
 
+from ..faults.random_plan import DEFAULT_TIME_LIMIT
 from ..search.extent import LEAST_RUNS
 from ..search.real.budget import DEFAULT_OVERTIME
 from ..store.run_journals import FAILED
@@ -34,7 +35,6 @@ ASSUMED_SIMULATED_SECONDS = 0.2
 """Assumed seconds of a simulated run, until one has been measured."""
 ASSUMED_OVERHEAD_SECONDS = 10.0
 """Assumed seconds of a real run beyond its time limit, until one has been measured."""
-ASSUMED_TIME_LIMIT_SECONDS = 30.0
 MIN_RUNS_FOR_ESTIMATE = 10
 """Number of runs needed before the remaining time is estimated."""
 SHORTEST_SLICE_SECONDS, LONGEST_SLICE_SECONDS = 20.0, 600.0
@@ -95,7 +95,7 @@ class Share:
         """The mean seconds of a run of this test, or an assumed value before the first has ended."""
         if self.runs:
             return self.seconds / self.runs
-        real = (self.test.time_limit or ASSUMED_TIME_LIMIT_SECONDS) + ASSUMED_OVERHEAD_SECONDS
+        real = (self.test.time_limit or DEFAULT_TIME_LIMIT) + ASSUMED_OVERHEAD_SECONDS
         return ASSUMED_SIMULATED_SECONDS if self.test.shares_machine else real
 
     @property

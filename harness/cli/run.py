@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ..errors import VALID
 from .help import OptionsByTopic, option
 from .options import (
     POSITIVE,
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
 
     from ..backends.hosts.inventory import NamedHost
     from ..runner.prepare import Prepared
+    from ..spec.options import RunOptions
     from ..store.directory import RunDirectory
     from ..store.stored_verdict import Repetitions
     from ..verdict import Verdict
@@ -57,6 +59,7 @@ if TYPE_CHECKING:
     is_flag=True,
     help="Keep the nodes up after the run, for a look at them, until Ctrl-C.",
 )
+@click.option("--dry-run", is_flag=True, help="Print the plan of faults and how long it takes; run nothing.")
 @junit_option
 @store_option
 @verbose_option
@@ -71,6 +74,7 @@ def run(
     json_output: bool,
     leave_running: bool = False,
     runs: int = 1,
+    dry_run: bool = False,
     **options: Any,
 ) -> int:
     """Deploy SYSTEM, inject faults while clients use it, and check its answers.
@@ -101,6 +105,9 @@ def run(
     refuse_extra_arguments(options["system"], arguments)
     options["settings"] += arguments_as_settings(arguments)
     asked = RunOptions(**options, hosts=find_hosts(hosts, listed))
+    if dry_run:
+        show_plan(asked, json_output=json_output)
+        return VALID
     say = (lambda text: click.echo(f"\n{text}", err=True)) if leave_running else None
     verdicts = []
     for verdict in run_series(asked, runs, store, console(), fail_fast=fail_fast, leave_running=say):
@@ -135,6 +142,22 @@ def find_hosts(named: tuple[str, ...], listed: Path | None) -> tuple[NamedHost, 
     hosts = (*map(read_host, named), *(read_hosts(listed) if listed is not None else ()))
     remember_hosts(host.line() for host in hosts)
     return hosts
+
+
+def show_plan(options: RunOptions, *, json_output: bool) -> None:
+    """Print the faults that a run would have, and how long it would take."""
+    from ..execute import describe
+    from ..report.planned_run import render_planned_run
+    from ..runner.expected_time import expected_time
+    from ..runner.prepare import prepare
+    from ..support.typed_json import to_json
+
+    prepared = prepare(options)
+    plan, time = prepared.spec.plan, expected_time(prepared)
+    if json_output:
+        emit(json.dumps({"plan": to_json(plan), "seconds": time._asdict()}))
+    else:
+        emit(render_planned_run(describe(prepared), plan, time))
 
 
 def show_run(

@@ -16,7 +16,7 @@ don't declare which nodes they make unavailable: `judging/rules/healthy_spans.py
 actions.
 """
 
-from ..backends.base import CLIENTS, Call, ClearLinks, Kill, LinkPolicy, Pause, SetLinks
+from ..backends.base import CLIENTS, Call, ClearLinks, Kill, LinkPolicy, MayExit, Pause, SetLinks
 from .base import Draw, Fault, Injection
 from .evidence import Evidence, links_alive, links_silent
 from .kinds.network import LinkFault
@@ -35,6 +35,7 @@ __all__ = [
     "Kill",
     "LinkFault",
     "LinkPolicy",
+    "MayExit",
     "Pause",
     "Run",
     "SetLinks",

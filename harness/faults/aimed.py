@@ -15,7 +15,7 @@ from .base import Draw, Fault, Room, parameters
 from .kinds.network import LinkFault
 from .rooms import rooms_of
 from .steering import read_steering
-from .targets import QUANTITIES, read_aim
+from .targets import QUANTITIES, read_aim, words_for_one_node
 
 if TYPE_CHECKING:
     from random import Random
@@ -47,8 +47,9 @@ def steered(fault: type[Fault], system: type[System], name: str) -> type[Fault]:
 
     def draw(self: Fault, random: Random, room: Room) -> Draw:
         drawn_target, drawn = fault.draw(self, random, room._replace(wild=False))
-        if target and read_aim(target, replace(room.cluster, leaders=tuple(system.leaders))) is None:
-            known = [*system.leaders, *QUANTITIES, *room.cluster.sets, *room.cluster.nodes]
+        cluster = replace(room.cluster, leaders=tuple(system.leaders))
+        if target and read_aim(target, cluster) is None:
+            known = [*words_for_one_node(cluster), *QUANTITIES, *cluster.sets, *cluster.nodes]
             raise UsageError(
                 f"{name}: {system.name} has no role or target {target!r}{meant(target, known)}; it has "
                 f"{', '.join(known)}."

@@ -70,6 +70,8 @@ class Injection:
     in_order: bool = False
     stops_at_error: bool = False
     dead: tuple[str, ...] = ()
+    is_slow_to_begin: bool = False
+    """Whether the fault's duration counts from when the actions that begin it are done."""
 
     def __post_init__(self) -> None:
         if self.stops_at_error and not self.in_order:

@@ -205,15 +205,6 @@ def slower_than(seconds: float) -> Judge:
     return judge
 
 
-def fast_again(seconds: float) -> Judge:
-    """Return a check that a delay has ended: a test message took less than `seconds`."""
-
-    def judge(observations: Sequence[Observation]) -> bool | None:
-        return None if all(_delayed(observations, "off", seconds)) else True
-
-    return judge
-
-
 def counter_rose(name: str) -> Judge:
     """Return a check that the links' count of lost or duplicated messages rose since the fault began."""
 

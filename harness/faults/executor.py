@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from splitbrain.systems.contract import SECOND
 
-from ..backends.base import Action, Kill, Pause, PowerCut, Restart, Resume, SetClock, SetDisk
+from ..backends.base import Action, Kill, MayExit, Pause, PowerCut, Restart, Resume, SetClock, SetDisk
 from .actions import Ask, Done, Inquiry, Performer
 from .evidence import Observation, Stage
 
@@ -76,6 +76,8 @@ class Executor:
                 self._performer.submit(back, self._returned(back), now)
         elif isinstance(action, Kill | PowerCut | Pause) and not self._nodes.hold(fault, action):
             done({"already": "down"}, None, now)
+        elif isinstance(action, MayExit):  # only the judge has a use for it
+            done({}, None, now)
         elif isinstance(action, SetClock | SetDisk):
             total = self._nodes.set(fault, action)
             self._performer.submit(total, _observing(stage, total, acted), now)

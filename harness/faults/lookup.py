@@ -49,8 +49,12 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
         found = registry.find("faults", plain, beside=beside, others=adapters_faults)
     value = found.value
     is_own = plain in adapters_faults and value is not Stop
-    has_target = bool(read_steering(name).target)
-    if not (is_own or has_target) and len(roles := roles_exposed_to(system, plain, value)) < len(
+    steering = read_steering(name)
+    if value.is_final and any(steering.timing):
+        raise UsageError(
+            f"{name}: its nodes never come back, so it takes no `for` and no `off`; leave them out."
+        )
+    if not (is_own or steering.target) and len(roles := roles_exposed_to(system, plain, value)) < len(
         system.roles
     ):
         value = among(value, system, roles)

@@ -63,6 +63,7 @@ class Nodes:
         self._leaders = leaders
         self._told = {leader.kind for leader in leaders.values()}
         self._count = 0
+        self.has_seen_a_term = False
 
     # Queries.
 
@@ -188,6 +189,13 @@ class Nodes:
         if event.kind in self._told:
             self._count += 1
             self._nodes[event.node].notes[event.kind] = (self._count, event.fields)
+            terms = (
+                event.fields.get(leader.rank_by)
+                for leader in self._leaders.values()
+                if leader.rank_by and leader.matches(event.kind, event.fields)
+            )
+            # True says that a node leads, but names no term.
+            self.has_seen_a_term |= any(term is not None and term is not True for term in terms)
 
     def stopped(self, name: str) -> None:
         """Record that a node stopped at a trigger."""

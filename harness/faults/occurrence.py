@@ -134,9 +134,8 @@ class Occurrence:
         Its duration usually counts from its planned start. It counts from `now` if the fault waits for a
         trigger, or is slow to begin.
         """
-        return (
-            now if self.entry.at is None or self.fault.is_slow_to_begin else round(self.entry.at * SECOND)
-        ) + self.lasts
+        is_slow = self.fault.is_slow_to_begin or (self.injection and self.injection.is_slow_to_begin)
+        return (now if self.entry.at is None or is_slow else round(self.entry.at * SECOND)) + self.lasts
 
     def time_to_be_seen(self, now: int) -> int:
         """Return for how long a fault that has just come on stays on at least, in nanoseconds.
@@ -171,7 +170,7 @@ class Occurrence:
 
     def as_played(self) -> PlannedFault:
         """Return the plan's entry that would repeat this fault, although something else has ended it."""
-        entry = replace(self.entry, until_served=UNSET)
+        entry = replace(self.entry, until_served=UNSET, basic=UNSET)
         if self.entry.until_served is UNSET or self.ended is None:
             return entry
         return replace(entry, lasts=self.ended / SECOND - entry.instant)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from itertools import combinations, islice
 from typing import TYPE_CHECKING
 
@@ -14,8 +15,8 @@ if TYPE_CHECKING:
 
     from .targets import Cluster
 
-MAX_LOSS_SETS = 1_000
-"""The maximum number of sets of lost nodes, per set size, for which `serves` is called."""
+MAX_NODES_IN_SETS = 10_000
+"""`serves` is called for sets with this many nodes in all, at most, for each number of lost nodes."""
 
 
 def rooms_of(cluster: Cluster, serves: Callable[[Up], bool], clock_bound: float) -> list[Room]:
@@ -35,8 +36,11 @@ def rooms_of(cluster: Cluster, serves: Callable[[Up], bool], clock_bound: float)
 def _count_spare_nodes(cluster: Cluster, nodes: Sequence[str], serves: Callable[[Up], bool]) -> int:
     """Return how many of these nodes the system can do without, whichever they are."""
     everyone = frozenset(cluster.nodes)
-    for count in range(1, len(nodes) + 1):
-        losses = islice(combinations(nodes, count), MAX_LOSS_SETS)
-        if not all(serves(Up(cluster.members, everyone.difference(lost))) for lost in losses):
-            return count - 1
-    return len(nodes)
+    most_sets = max(1, MAX_NODES_IN_SETS // len(everyone))
+
+    def is_too_many(count: int) -> bool:
+        losses = islice(combinations(nodes, count), most_sets)
+        return not all(serves(Up(cluster.members, everyone.difference(lost))) for lost in losses)
+
+    # More nodes never make `serves` false, so a bisection will do.
+    return bisect_left(range(1, len(nodes) + 1), True, key=is_too_many)

@@ -13,10 +13,13 @@ import json
 from contextlib import suppress
 from typing import Any, NamedTuple
 
+from ..errors import UsageError
 from ..support.durations import as_seconds
 from .targets import split_aim
 
 ON, OFF = "for", "off"
+SHORTEST_TIME = 0.001
+"""A plan has its times in milliseconds."""
 
 
 class Timing(NamedTuple):
@@ -38,14 +41,25 @@ def read_steering(name: str) -> Steering:
     """Return what the name of a fault in `--faults` fixes.
 
     Raises:
-        UsageError: a time is no duration.
+        UsageError: a time is no duration, or is 0.
     """
     target, *settings = (split_aim(name)[1] or "").split(":")
     texts = dict(setting.split("=", 1) for setting in settings)
-    on, off = (
-        as_seconds(texts.pop(key), f"`{key}` in {name}") if key in texts else None for key in (ON, OFF)
-    )
+    on, off = (_seconds(texts.pop(key), f"`{key}` in {name}") if key in texts else None for key in (ON, OFF))
     return Steering(target, {key: _parsed(text) for key, text in texts.items()}, Timing(on, off))
+
+
+def is_unaimed(name: str) -> bool:
+    """Return whether the name of a fault fixes neither its target nor a parameter, but at most its times."""
+    target, parameters, _ = read_steering(name)
+    return not (target or parameters)
+
+
+def _seconds(text: str, what: str) -> float:
+    seconds = as_seconds(text, what)
+    if seconds < SHORTEST_TIME:
+        raise UsageError(f"{what} must be at least {SHORTEST_TIME:g} s; give a longer time, or leave it out.")
+    return seconds
 
 
 def _parsed(text: str) -> Any:

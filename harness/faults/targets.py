@@ -4,6 +4,8 @@
 "one of participant", "majority of shard2"      of a role, or of a group
 "participant", "participant2"                   one of that role; that member
 "leader", "leader of shard2"                    the leader (`System.leaders`), by the nodes' notes
+"follower", "follower of shard2"                one node that doesn't lead
+"serving", "serving of server"                  the node that last answered a client
 "triggered"                                     the node at which the trigger fired
 "others"                                        all nodes but that one, or all but the leader
 "cut-off"                                       a node that a partition has cut off
@@ -29,6 +31,7 @@ if TYPE_CHECKING:
     from .plan import PlannedFault, Trigger
 
 QUANTITIES = ("one", "minority", "majority", "all")
+FOLLOWER, SERVING = "follower", "serving"
 CUT_OFF = "cut-off"
 TRIGGERED, OTHERS = "triggered", "others"
 _SETTINGS = re.compile(r"(?::\w+=[^:]*)*\Z")
@@ -121,7 +124,16 @@ def read_aim(word: str, cluster: Cluster) -> Aim | None:
         return Aim(first, sets[rest] if rest else cluster.nodes)
     if word in cluster.nodes:
         return Aim("one", (word,))
-    return Aim("one", sets[word]) if word in sets else None
+    if word in sets:  # a role may well be called "follower"
+        return Aim("one", sets[word])
+    if first in words_for_one_node(cluster) and (not rest or rest in sets):
+        return Aim(first, sets[rest] if rest else cluster.nodes)
+    return None
+
+
+def words_for_one_node(cluster: Cluster) -> tuple[str, ...]:
+    """Return the targets that choose a node by what it does at the moment."""
+    return (*cluster.leaders, *([FOLLOWER] if cluster.leaders else []), SERVING)
 
 
 def links_between(target: object, cluster: Cluster) -> list[tuple[str, str]]:
@@ -166,7 +178,7 @@ def check_target(entry: PlannedFault, cluster: Cluster) -> None:
     if aim is None:
         sets = [name for name in cluster.sets if len(cluster.sets) > 1]
         parts = ", ".join(f"`of {name}`" for name in sets)
-        words = ", ".join((*cluster.leaders, *QUANTITIES, OTHERS, TRIGGERED, CUT_OFF))
+        words = ", ".join((*words_for_one_node(cluster), *QUANTITIES, OTHERS, TRIGGERED, CUT_OFF))
         raise UsageError(
             f"{entry.id}: there is no target {target!r}. It can be a list of nodes "
             f"({', '.join(cluster.nodes)}) or one of the words {words}."
@@ -202,7 +214,7 @@ class ClusterView:
     that other faults under way touch; `triggered` is the node at which the trigger fired. `clock_bound` is
     the drift that the system tolerates, as a share. `under_way` has the names of those other faults, and
     `cut_off` the nodes on the smaller side of a partition that is fully on. The `dead` nodes are among
-    those that are `down`, and will never be back.
+    those that are `down`, and will never be back. `serving` is the node that last answered a client.
     """
 
     cluster: Cluster
@@ -219,6 +231,7 @@ class ClusterView:
     """What a kind of fault wants to remember from one occurrence to the next."""
     results: Sequence[Any] = ()
     """What the adapter's methods have returned to this kind of fault so far."""
+    serving: str = ""
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -232,7 +245,7 @@ def resolve(entry: PlannedFault, view: ClusterView, random: Random, *, default: 
     If the entry has no target, `default` is the number of nodes that are chosen at random.
 
     Raises:
-        UnresolvedTargetError: the target is a leader, and there is none at the moment.
+        UnresolvedTargetError: the target is a leader or a follower, and no node leads at the moment.
     """
     target = entry.target
     if isinstance(target, tuple):
@@ -260,9 +273,29 @@ def _cut_off_node(view: ClusterView) -> str:
 def _resolve_aim(aim: Aim, view: ClusterView, random: Random) -> tuple[str, ...]:
     if aim.kind is not None:
         return (leader(view, random, aim.kind, aim.names),)
+    if aim.quantity == FOLLOWER:
+        return choose(view, random, 1, _followers(view, aim.names))
+    if aim.quantity == SERVING:
+        return (view.serving,) if view.serving in aim.names else choose(view, random, 1, aim.names)
     size = len(aim.names)
     counts = {"one": 1, "all": size, "minority": minority(size), "majority": majority(size)}
     return choose(view, random, counts[aim.quantity], aim.names)
+
+
+def _followers(view: ClusterView, among: Sequence[str]) -> Sequence[str]:
+    """Return those of some nodes that don't lead, and that have the role of a leader if any has.
+
+    Raises:
+        UnresolvedTargetError: there is no leader, so that any node may be about to become it.
+    """
+    kind = view.cluster.leaders[0]
+    if not (leading := view.leading.get(kind)):
+        raise UnresolvedTargetError(f"no running node is {kind}")
+    roles = {member.name: member.role for member in view.cluster.members}
+    others = [node for node in among if node not in leading]
+    if not others:
+        raise UnresolvedTargetError(f"no node follows the {kind}")
+    return [node for node in others if roles[node] in map(roles.get, leading)] or others
 
 
 def leader(

@@ -66,7 +66,7 @@ def _check_seeded_bug(bugs: Sequence[str], results: Sequence[CheckResult]) -> li
 
 def _check_repetition(outcome: Outcome) -> list[SanityCheck]:
     """Check that repeating a simulated run in another process gave the same trace."""
-    if outcome.trace is None or outcome.interrupted:
+    if outcome.trace is None or outcome.interrupted or outcome.unrepeated:
         return []
     divergence = outcome.divergence
     return [SanityCheck("trace-repeats", held=divergence is None, observed=divergence or outcome.trace)]

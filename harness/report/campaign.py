@@ -248,6 +248,11 @@ def render_dry_run(dry_run: Outline) -> str:
         f"To show that it can find bugs, it would also test a system with a deliberate bug: {what(canary)}."
         for canary in dry_run.canaries
     ]
+    if any(test.runs_that_fit is not None for test in dry_run.tests):
+        for row, test in zip(rows, dry_run.tests, strict=True):
+            row["runs that fit"] = "" if test.runs_that_fit is None else f"about {test.runs_that_fit:,}"
+            row["longest run"] = "" if test.longest_run is None else f"{test.longest_run:,.0f} s"
+        sentences.append("The runs that fit are counted for one cluster at a time, and for a healthy system.")
     if dry_run.replays:
         sentences.append(f"The campaign would first replay the findings {', '.join(dry_run.replays)}.")
     if dry_run.resumes:

@@ -246,6 +246,10 @@ class PlannedTest(DescribedTest, frozen=True, kw_only=True):
 
     share: float
     runs: int | None = None
+    runs_that_fit: int | None = None
+    """About how many runs on processes its share of `hours` allows, one after another."""
+    longest_run: float | None = None
+    """The seconds that one such run may take if the system is late."""
 
 
 class Outline(Document, frozen=True, kw_only=True):

@@ -10,13 +10,17 @@ from typing import TYPE_CHECKING, Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from splitbrain.systems.contract import SECOND
 from splitbrain.systems.system import Bug, System, find_bug
 
+from .. import parts
 from ..backends.capabilities import (
     OWN_CLIENT,
     OWN_FILES,
     STEPS,
     can,
+    is_adapter,
+    is_simulated,
 )
 from ..errors import UsageError
 from ..faults.base import Fault, check_usable, not_tolerated
@@ -30,7 +34,7 @@ from ..faults.rooms import rooms_of
 from ..faults.scenes.planner import Abilities, Planner
 from ..faults.steering import Timing, read_steering
 from ..faults.targets import Cluster, split_aim
-from ..judging.rules.facts import claims_to_serve
+from ..judging.rules.facts import EXACT, MEASURED, claims_to_serve
 from ..plugins import registry
 from ..plugins.source_files import source_of
 from ..spec.record import read_record
@@ -38,6 +42,7 @@ from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, is_run
 from ..support.server_settings import UPGRADE_TO
 from .deployment import may_mount
+from .longer_faults import SLACK_SECONDS
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -162,6 +167,8 @@ def choose_plan(
         return Plan(seed=spec.seed, duration=time_limit, recovery=0.0)
     check_all_usable(faults, spec.on, system)
     planner = planner_for(system, spec, faults | optional, Random(f"plan/{spec.seed}"))
+    if "disks" in lacks:
+        planner.abilities = planner.abilities._replace(at_crash_points=())
     planner.timings = _timings(planner.faults, options.fault_interval)
     ends_under_faults = system.defaults.get("end_under_faults")
     with blaming_faults(faults):
@@ -182,6 +189,7 @@ def planner_for(system: type[System], spec: RunSpec, faults: Mapping[str, Fault]
     # A run has few occurrences of each fault, so consecutive seeds begin with consecutive roles.
     first = spec.seed % len(rooms)
     has_disks = can(system, OWN_FILES)
+    timing = EXACT if is_simulated(spec.on) else MEASURED
     abilities = Abilities(
         are_servers=can(system, OWN_CLIENT),
         report_effects=can(system, STEPS),
@@ -190,6 +198,9 @@ def planner_for(system: type[System], spec: RunSpec, faults: Mapping[str, Fault]
         if has_disks
         else (),
         untolerated=not_tolerated(system, faults),
+        start_together=not is_adapter(system) or parts.roles_start_together(system),
+        serving=system.served_by(cluster.members),
+        seconds_to_prove=system.recovery + timing.liveness_timeout(system.recovery) / SECOND + SLACK_SECONDS,
     )
     return Planner(faults, [*rooms[first:], *rooms[:first]], system.recovery, random, abilities)
 

@@ -2,7 +2,12 @@
 
 A system claims to serve within `recovery`, so only a fault that lasts longer can prove that it doesn't. But
 most systems serve far sooner, and the run has better uses for that time. So a plan's entry with
-`until_served` lasts for its `for`, and for up to that many seconds more. Times are nanoseconds.
+`until_served` lasts for its `for`, and for up to that many seconds more.
+
+The long cut of a run goes on until the outage is proved. But a majority is assumed to be enough even if the
+author never meant that, as with three nodes whose failover is manual. So it goes on for that long only if
+something shows that the system means to fail over: it defines `serves`, or its leader names a term. Otherwise
+it ends soon after `recovery`, and silence under it leaves the run UNKNOWN. Times are nanoseconds.
 """
 
 from __future__ import annotations
@@ -12,11 +17,15 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.system import defines_serves
 
 from ..faults.nemesis import EndFault
 from ..faults.occurrence import Phase
+from ..faults.plan import PAST_RECOVERY_SECONDS
 
 if TYPE_CHECKING:
+    from splitbrain.systems.system import System
+
     from ..faults.nemesis import Nemesis
     from ..faults.occurrence import Occurrence
     from ..faults.plan import PlannedFault
@@ -30,7 +39,8 @@ LOOK_INTERVAL = SECOND // 10
 class ServedMeanwhile:
     """Ends the faults with `until_served` as soon as they have lasted for long enough."""
 
-    def __init__(self, nemesis: Nemesis, attempts: Attempts) -> None:
+    def __init__(self, nemesis: Nemesis, attempts: Attempts, system: type[System]) -> None:
+        self._system = system
         self._nemesis = nemesis
         self._attempts = attempts
         self._planned_ends: dict[str, int] = {}
@@ -51,11 +61,18 @@ class ServedMeanwhile:
             return
         self._next_look = now + LOOK_INTERVAL
         faults = [fault for fault in self._nemesis.status.in_phase(Phase.ON) if fault.entry.id in ends]
-        if all(self._has_served_beside(fault, now) for fault in faults if not fault.fault.is_maintenance):
+        if all(self._is_settled(fault, now) for fault in faults if not fault.fault.is_maintenance):
             late = now - min(ends.values())
             for fault in faults:
                 self._nemesis.deliver(EndFault(fault.entry.id, ends[fault.entry.id] + late), now)
             ends.clear()
+
+    def _is_settled(self, fault: Occurrence, now: int) -> bool:
+        """Return whether the other nodes have served, or have had their time and may not mean to."""
+        means_to_fail_over = defines_serves(self._system) or self._nemesis.has_seen_a_term()
+        is_time_up = now - (fault.began or now) >= (self._system.recovery + PAST_RECOVERY_SECONDS) * SECOND
+        is_given_up = bool(fault.entry.basic) and is_time_up and not means_to_fail_over
+        return is_given_up or self._has_served_beside(fault, now)
 
     def _has_served_beside(self, fault: Occurrence, now: int) -> bool:
         """Return whether other nodes than a fault's have long served each kind that was ever served."""

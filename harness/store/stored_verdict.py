@@ -246,6 +246,8 @@ class NotTested(Document, frozen=True, kw_only=True):
     roles: dict[str, tuple[str, ...]] = {}
     pairs: tuple[tuple[str, str], ...] = ()
     """The kinds of fault that were used, but were never on together."""
+    basics: tuple[str, ...] = ()
+    """The basic faults that did not fit into the time that the user chose, such as "cut of a follower"."""
     scenes: tuple[str, ...] = ()
     """The scenes for which the time was too short. A `time_limit` of so many seconds would do."""
     time_limit: int = 0

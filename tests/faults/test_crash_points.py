@@ -29,9 +29,9 @@ def drawn(size, *names):
     return plan
 
 
-def test_on_a_single_node_strikes_go_on_for_the_whole_run():
+def test_on_a_single_node_strikes_go_on_from_the_basics_to_the_end():
     plan = drawn(1, "power-cut", "kill", "disk-error")
-    assert sum(each.when.until - each.when.after for each in plan.faults) > 48
+    assert sum(each.when.until - each.when.after for each in plan.faults if each.when) > 48
 
 
 def test_in_a_cluster_some_power_cuts_stay_long_outages():

@@ -11,7 +11,7 @@ from msgspec import UNSET
 
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, validate_plan
-from splitbrain.faults.random_plan import draw_plan
+from splitbrain.faults.random_plan import DEFAULT_TIME_LIMIT, draw_plan
 from splitbrain.faults.rooms import rooms_of
 from splitbrain.faults.scenes.planner import Abilities, Planner
 from splitbrain.faults.scenes.scene import QUIET_START_SECONDS
@@ -74,7 +74,9 @@ def test_every_plan_is_sure_to_have_each_fault_with_quiet_between_its_scenes_and
     plan = draw(faults, size, seed, duration, recovery)
     assert {entry.fault for entry in plan.faults if entry.at is not None} == {fault.name for fault in faults}
     assert plan.faults[0].instant >= QUIET_START_SECONDS
-    assert plan.duration == pytest.approx(duration, abs=0.02)
+    basics_end = max(entry.planned_end for entry in plan.faults if entry.basic)
+    assert plan.duration == pytest.approx(max(duration, basics_end), abs=0.02)
+    assert duration >= DEFAULT_TIME_LIMIT or plan.duration == pytest.approx(duration, abs=0.02)
     assert all(entry.planned_end <= plan.duration + 0.01 for entry in plan.faults)
     for earlier, later in pairwise(scenes(plan).values()):
         assert later[0].instant - max(entry.planned_end for entry in earlier) >= 0.29
@@ -118,10 +120,12 @@ def test_maintenance_begins_before_the_long_cut_and_ends_after_it():
 
 
 def test_a_run_plays_the_scenes_that_its_faults_allow():
-    assert set(names(draw([EVERY["pause"]], duration=60))) == {"single fault"}
-    assert {"long cut", "chase", "failover", "single fault"} == set(names(draw(USUAL[:1], duration=60)))
+    assert set(names(draw([EVERY["pause"]], duration=60))) == {"single fault", "pause of a follower"}
+    assert {"long cut", "cut of a follower", "chase", "failover", "single fault"} == set(
+        names(draw(USUAL[:1], duration=60))
+    )
     every = [EVERY[name] for name in ("partition", "kill", "pause", "power-cut", "slow")]
-    assert len(set(names(draw(every, duration=90, abilities=Abilities(report_effects=True))))) == 11
+    assert len(set(names(draw(every, duration=90, abilities=Abilities(report_effects=True))))) == 14
 
 
 def test_a_scene_that_does_not_fit_is_named_with_its_time():
@@ -280,5 +284,5 @@ def test_the_last_of_eight_hours_has_faults_as_many_and_as_long_as_five_minutes_
 
 @pytest.mark.costly
 def test_a_run_that_would_have_too_many_faults_is_refused():
-    with pytest.raises(UsageError, match=r"limit on faults in a plan is 25,000, not .*--time-limit"):
+    with pytest.raises(UsageError, match=r"limit on faults in a plan is 50,000, not .*--time-limit"):
         draw(duration=1_000_000.0)

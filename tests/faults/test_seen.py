@@ -6,7 +6,6 @@ from splitbrain.backends.base import ClearLinks, Probe
 from splitbrain.faults.evidence import (
     Evidence,
     Observation,
-    fast_again,
     links_alive,
     links_silent,
     slower_than,
@@ -48,7 +47,6 @@ def test_a_probe_that_arrived_refutes_a_cut_however_little_time_it_had():
 def test_a_delay_is_judged_as_exactly_as_the_probe_was_timed(measured, delayed):
     seen = [Observation(stage, Probe("n1", "n2"), {"arrived": True, **measured}) for stage in ("on", "off")]
     assert slower_than(0.3)(seen) is delayed
-    assert fast_again(0.3)(seen) is (None if delayed else True)
 
 
 @pytest.mark.parametrize(

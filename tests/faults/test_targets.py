@@ -113,3 +113,26 @@ def test_a_target_that_there_is_not_is_refused_with_those_that_there_are(target)
     assert repr(target) in sentence
     for there in ("primary", "router", "shard1", "shard2", "b3"):
         assert there in sentence
+
+
+def test_a_follower_is_any_node_but_the_leader_and_needs_one(faults):
+    chosen = {begin(faults, entry("kill", "follower"), seed=seed).nodes for seed in range(40)}
+    assert chosen == {("n1",), ("n3",), ("n4",), ("n5",)}
+    with pytest.raises(UnresolvedTargetError):
+        begin(faults, entry("kill", "follower"), ClusterView(CLUSTER))
+    with pytest.raises(UsageError, match="no target 'follower'"):
+        check_target(entry("kill", "follower"), Cluster(CLUSTER.members))
+
+
+def test_a_follower_has_the_role_of_the_leader_unless_a_role_is_called_so(faults):
+    def chosen(*roles):
+        members = tuple(Member(f"n{number}", role, "", {}) for number, role in enumerate(roles, 1))
+        view = ClusterView(Cluster(members, ("leader",)), leading={"leader": ("n1",)})
+        return {begin(faults, entry("kill", "follower"), view, seed).nodes for seed in range(20)}
+
+    assert chosen("db", "db", "web") == {("n2",)}
+    assert chosen("db", "db", "follower") == {("n3",)}
+
+
+def test_the_serving_node_is_the_one_that_answered_last(faults):
+    assert begin(faults, entry("kill", "serving"), ClusterView(CLUSTER, serving="n4")).nodes == ("n4",)

@@ -1,30 +1,63 @@
-"""Which keys a real run changes at its end. `judging/test_oracle.py` runs whole rounds."""
+"""Which keys a run changes at its end, and how soon. `judging/test_oracle.py` runs whole rounds."""
+
+from collections import defaultdict
 
 import pytest
 
-import splitbrain
-from splitbrain.judging.rules.attempts import Attempt
-from splitbrain.runner.key_rounds import keys_to_change
-from tests.servers import toy
+from splitbrain.generators import Completion
+from splitbrain.generators.dry_run import simulate
+from splitbrain.judging.remarks.not_tested import remarks_on_unchanged_keys
+from splitbrain.runner.read_back import Round, TimeBounds, visit_keys
+from tests.judging.stories import asked, ending, facts, ns
+
+KEYS = list(range(30))
 
 
-@pytest.mark.parametrize(("keys", "sample"), [(1, [0]), (3, [0, 1, 2]), (4, [0, 2]), (9, [0, 3, 6])])
-def test_of_many_keys_a_sample_from_the_whole_run_is_changed(keys, sample):
-    assert keys_to_change(list(range(keys)), [], 3) == sample
-
-
-def test_so_is_each_key_whose_last_write_was_not_served():
-    ended = [(1, "write", "fail"), (1, "write", "ok"), (4, "write", "info"), (4, "read", "ok")]
-    attempts = [Attempt(node="n1", f=f, key=key, invoked=0, status=status) for key, f, status in ended]
-    assert keys_to_change(list(range(9)), attempts, 3) == [0, 3, 4, 6]
-
-
-@pytest.mark.cluster
-@pytest.mark.slow
-def test_the_verdict_says_that_it_was_a_sample(tmp_path, monkeypatch):
-    for module in ("runner.key_rounds", "judging.remarks.not_tested"):
-        monkeypatch.setattr(f"splitbrain.{module}.MAX_KEYS_CHANGED", 2)
-    verdict = splitbrain.run(
-        f"{toy.__file__}:Toy", faults=["kill"], time_limit=5, rate=50, seed=1, store=tmp_path
+def nodes_that_wrote(bounds, *, refuses=lambda _node, _key: False, is_divided=False):
+    """Return for each key the nodes that wrote it, if three clients need a second for each write."""
+    visits = Round(
+        lambda key: {"f": "write", "key": key, "value": 1},
+        control=0,
+        patience=0,
+        must_serve_kind=lambda: False,
+        is_divided=is_divided,
+        needs_ok=True,
+        bounds=bounds,
     )
-    assert any(remark.startswith("Only a sample of") for remark in verdict.remarks), verdict.reason
+    wrote = defaultdict(set)
+
+    def respond(invocation, _number):
+        is_refused = refuses(invocation.process, invocation.key)
+        wrote[invocation.key].update(() if is_refused else [invocation.process])
+        return Completion(invocation, "fail" if is_refused else "ok", 1, invocation.time + ns(1))
+
+    list(simulate(visit_keys(KEYS, visits, concurrency=3, nodes=3), respond, concurrency=3, limit=1000))
+    return [wrote[key] for key in KEYS]
+
+
+def test_in_time_every_key_is_changed_through_each_node():
+    assert nodes_that_wrote(TimeBounds(ns(99), ns(99), ())) == [{0, 1, 2}] * 30
+
+
+def test_when_it_is_late_every_key_is_changed_once_and_a_needed_one_through_each_node():
+    wrote = nodes_that_wrote(TimeBounds(0, ns(99), {"7"}))
+    assert all(wrote)
+    assert wrote[7] == {0, 1, 2}
+    assert sum(map(len, wrote)) <= 35
+
+
+def test_a_leader_changes_all_keys_if_its_standbys_refuse():
+    assert nodes_that_wrote(TimeBounds(0, ns(99), ()), refuses=lambda node, _: node > 0) == [{0}] * 30
+
+
+def test_a_slow_system_leaves_keys_unchanged_unless_they_are_divided():
+    assert sum(map(bool, nodes_that_wrote(TimeBounds(0, ns(4), ())))) == 12
+    assert all(nodes_that_wrote(TimeBounds(0, ns(4), ()), is_divided=True))
+
+
+@pytest.mark.parametrize(("written", "said"), [("abc", None), ("", None), ("a", "2 of the 3 keys")])
+def test_a_pass_says_how_many_keys_were_left_unchanged(written, said):
+    reads = [asked("n1", 10, 11, functions="read", key=key) for key in "abc"]
+    writes = [asked("n1", 11, 12, functions="write", key=key) for key in written]
+    remarks = remarks_on_unchanged_keys(facts(*reads, *writes, ending=ending(read_back=10, keys=3)))
+    assert [said in remark for remark in remarks] == [True] * bool(said)

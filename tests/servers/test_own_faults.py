@@ -7,7 +7,8 @@ from random import Random
 import pytest
 
 from splitbrain.backends.base import ClearLinks, Restart, Resume, RunCommand, SetLinks
-from splitbrain.faults import Call, Cut, Kill, Pause, Run, in_steps
+from splitbrain.faults import Call, Cut, Kill, MayExit, Pause, Run, in_steps
+from splitbrain.faults.occurrence import Occurrence
 from splitbrain.faults.plan import PlannedFault
 from splitbrain.faults.targets import ClusterView
 from splitbrain.plugins.registry import find
@@ -66,6 +67,17 @@ def test_steps_are_undone_in_reverse():
     assert (command.step, command.commands["end"]) == ("end", ["mv", "2", "1"])
     assert others == [Restart("n1"), Resume("n3"), ClearLinks("mine-1/3"), Call("n1", "fill")]
     assert injection.in_order
+
+
+def test_a_node_that_may_exit_need_not_serve_and_is_started_again():
+    injection = in_steps(ENTRY, view(), MayExit("n2"), Call("n1", "remove", undo="add"))
+    assert (injection.lost, injection.end) == (("n2",), (Call("n1", "add"), Restart("n2")))
+
+
+def test_slow_steps_do_not_use_up_the_time_of_their_fault():
+    injection = in_steps(ENTRY, view(), Run("n1", ["sleep", 3]))
+    occurrence = Occurrence(ENTRY, find("faults", RECONFIGURE).value(), 0, injection=injection)
+    assert occurrence.ends(4 * 10**9) == 5 * 10**9
 
 
 def test_a_cut_has_to_be_seen_on_the_links_between_its_nodes_and_all_others():

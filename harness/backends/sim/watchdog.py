@@ -134,6 +134,33 @@ def watching_steps() -> Iterator[None]:
 
 
 @contextmanager
+def watching_calls(name_of: Callable[[FrameType], str], least_seconds: float) -> Iterator[None]:
+    """Abandon the block if a call for which `name_of` has a name does not end. This suits real runs too.
+
+    Raises:
+        StuckError: such a call took `least_seconds`, and longer than a step may.
+    """
+    limit = max(least_seconds, step_limit())
+    call: FrameType | None = None
+    spent = ticked = 0.0
+
+    def watcher(stack: list[FrameType]) -> None:
+        nonlocal call, spent, ticked
+        before, ticked = ticked, monotonic()
+        outermost = next(filter(name_of, stack), None)
+        spent = spent + min(ticked - before, 2 * TICK) if outermost is call else 0.0
+        call = outermost
+        if call is not None and spent >= limit and not any(_module(each) in SLOW_MODULES for each in stack):
+            frame = ([each for each in stack if is_authors(_module(each))] or stack)[-1]
+            where = f"It loops or waits at {_place(frame, {_line(frame)})}"
+            advice = f"If it is only slow, set {VARIABLE}."
+            raise _Stop(watcher, f"{name_of(call)} did not return within {limit:g} s. {where}. {advice}")
+
+    with _watching(watcher):
+        yield
+
+
+@contextmanager
 def time_limit(is_over: Callable[[], bool], sentence: str) -> Iterator[None]:
     """Interrupt the block as soon as `is_over` returns true.
 

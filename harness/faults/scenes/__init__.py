@@ -5,6 +5,7 @@ Faults at independent times seldom meet, and the next one often cures what the l
 
     scene.py     what a scene is, and how scenes become the entries of a plan
     planner.py   what they are drawn from: the kinds of fault, the nodes, and the time to recover
+    basics.py    the scenes with which every run begins, and which a pass needs
     cuts.py      cuts of the leader, and what happens behind them
     crashes.py   restarts of all nodes, and crashes at chosen moments
     scripts.py   faults that follow what the cluster does

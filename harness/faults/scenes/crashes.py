@@ -32,10 +32,11 @@ def restart_of_all(planner: Planner, *, cuts_power: bool = True) -> Scene | None
     A single node that stayed up would repair whatever the others get wrong when they start. The fault is a
     power cut if possible. Without `cuts_power` a kill is preferred, which needs no faulty file system.
     """
-    can_kill = planner.is_cluster and planner.has(Kill) and Kill.name not in planner.abilities.untolerated
+    is_possible = len(planner.cluster.nodes) > 1 and planner.abilities.start_together
+    can_kill = is_possible and planner.has(Kill) and Kill.name not in planner.abilities.untolerated
     if Blackout.name in planner.faults and planner.is_free(Blackout.name) and (cuts_power or not can_kill):
         return Scene((planner.drawn(Blackout.name, 0, BLINK_SECONDS),), RESTART_OF_ALL)
-    name = planner.crash if cuts_power and planner.is_cluster else Kill.name if can_kill else None
+    name = planner.crash if cuts_power and is_possible else Kill.name if can_kill else None
     return Scene((planned(name, 0, BLINK_SECONDS, "all"),), RESTART_OF_ALL) if name else None
 
 

@@ -1,4 +1,4 @@
-"""Scenes that cut the leader off, or one node if no leader is known. Most bugs show in a failover."""
+"""Scenes that cut the leader off, or the serving node if no leader is known. Most bugs show in a failover."""
 
 from __future__ import annotations
 
@@ -10,12 +10,13 @@ from ... import parts
 from ..kinds.partition import Partition
 from ..kinds.process import Pause
 from ..plan import PAST_RECOVERY_SECONDS
-from ..steering import Timing
-from ..targets import CUT_OFF, split_aim
+from ..steering import Timing, is_unaimed
+from ..targets import CUT_OFF, SERVING, split_aim
 from .planner import planned
-from .scene import ALONE_SECONDS, Scene
+from .scene import ALONE_SECONDS, SHORTEST_SECONDS, Scene
 
 if TYPE_CHECKING:
+    from ..base import Room
     from ..plan import PlannedFault
     from .planner import Planner
 
@@ -38,10 +39,11 @@ AT_ONCE_SECONDS = 0.02
 
 
 def long_cut(planner: Planner, duration: float, longest: float) -> Scene | None:
-    """Cut the leader off until the others have served for a while, or else for longer than `recovery`.
+    """Cut the leader off until the others have served for a while, or else until their outage is proved.
 
-    Only so can a run prove that they don't serve. Maintenance goes on meanwhile. The run lasts `duration`,
-    and `longest` is the time that can be spared for this scene.
+    If the system doesn't claim to serve without that node, the others get `recovery`, so that a slow failover
+    still happens. Maintenance goes on meanwhile. The run lasts `duration`, and `longest` is the time that can
+    be spared for this scene.
     """
     names = [name for name, fault in planner.faults.items() if isinstance(fault, Partition)]
     if not names:
@@ -55,8 +57,15 @@ def long_cut(planner: Planner, duration: float, longest: float) -> Scene | None:
     # A task begins first and ends last, so that it can succeed even if the cut makes it fail.
     lead = ALONE_SECONDS if planner.tasks else 0.0
     cut = _cut(planner, lead, lasts, name)
+    room = _serving_room(planner)
+    is_of_leader = cut.parameters.get("shape") == "leader-alone"
+    if not is_of_leader and is_unaimed(name) and cut.target in (None, room.target("one")):
+        cut = replace(cut, target=room.target(SERVING), parameters={"shape": "one-node"})
     faults = [cut, *(_beside_the_cut(planner, task, lasts + 2 * lead) for task in planner.tasks)]
-    if not timing.on and any(room.spare for room in planner.rooms) and whole > lasts:
+    rooms = planner.rooms if is_of_leader else [room]
+    if any(each.spare for each in rooms):
+        whole = max(whole, planner.abilities.seconds_to_prove)
+    if not timing.on and any(len(each.nodes) > 1 for each in rooms) and whole > lasts:
         faults = [replace(fault, until_served=round(whole - lasts, 3)) for fault in faults]
     return Scene(tuple(faults), LONG_CUT, gap=timing.off)
 
@@ -65,6 +74,13 @@ def _beside_the_cut(planner: Planner, task: str, lasts: float) -> PlannedFault:
     if split_aim(task)[1] is not None:
         return planner.drawn(task, 0, lasts)
     return parts.throughout(planned(task, 0, lasts), planner.faults[task])
+
+
+def seconds_of_cut(planner: Planner) -> float:
+    """Return for how long a node that doesn't lead is cut off, so that it gives up on its peers."""
+    is_replicated_server = planner.abilities.are_servers and planner.is_cluster
+    longest = DETECTOR_SECONDS if is_replicated_server else FAILOVER_SECONDS
+    return max(SHORTEST_SECONDS, min(longest, planner.recovery))
 
 
 def failover(planner: Planner) -> Scene | None:
@@ -90,7 +106,16 @@ def _can_fail_over(planner: Planner) -> bool:
     return planner.has(Partition) and (planner.is_cluster or bool(planner.cluster.leaders))
 
 
+def _serving_room(planner: Planner) -> Room:
+    """Return the role that is most likely to fail over: one that serves clients, and has a spare node."""
+    serving = set(planner.abilities.serving)
+    return max(
+        planner.rooms,
+        key=lambda room: (len(serving.intersection(room.nodes)) > 1, room.spare > 0, len(room.nodes) > 1),
+    )
+
+
 def _cut(planner: Planner, at: float, lasts: float, name: str = Partition.name) -> PlannedFault:
-    room = max(planner.rooms, key=lambda room: room.spare > 0)
+    room = _serving_room(planner)
     planner.turns[name] |= 1  # even turns are the leader's, so the next one hits other nodes
     return planner.drawn_in(room._replace(turn=0), name, at, lasts)

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from ..kinds.disk import DiskError
 from ..plan import PAST_RECOVERY_SECONDS
+from ..steering import Timing
 from .crashes import at_crash_points
 from .planner import planned
 from .scene import ALONE_SECONDS, Scene
@@ -24,26 +25,27 @@ ALONE, MEETING, LOSS_OF_NODES = "single fault", "meeting of two faults", "loss o
 def alone(planner: Planner, name: str, lasts: float) -> Scene:
     """Inject one fault, whose effect nothing can hide.
 
-    If it can wait for a disk call, it strikes at one call after another. But in a cluster every other kill
-    and power cut stays one outage, which tests that the others serve and that the node catches up.
+    If it can wait for a disk call, it strikes at one call after another. But in a cluster only those kills
+    and power cuts do so that come at an odd turn of their kind. The others stay one outage, which tests that
+    the other nodes serve and that the node catches up.
     """
     is_series = len(planner.cluster.nodes) == 1 or isinstance(planner.faults[name], DiskError)
     can_wait = name in planner.abilities.at_crash_points and planner.is_free(name)
     if can_wait and (is_series or planner.turns[name] % 2):
         return at_crash_points(planner, name, lasts)
+    return timed(planner, name, lasts)
+
+
+def timed(planner: Planner, name: str, lasts: float) -> Scene:
+    """Inject one fault at a fixed time. The user's times for its kind take the place of `lasts`."""
+    timing = planner.timings.get(name, Timing())
     is_first = not planner.turns[name]
-    fault = planner.drawn(name, 0, lasts, may_be_wild=True)
+    fault = planner.drawn(name, 0, timing.on or lasts, may_be_wild=True)
     more = round(planner.recovery + PAST_RECOVERY_SECONDS - lasts, 3)
-    # Once for each kind, the run must be able to prove that the other nodes don't serve.
-    if (
-        is_first
-        and planner.faults[name].makes_outage
-        and planner.spare
-        and more > 0
-        and name not in planner.timings
-    ):
+    # Once for each kind, the run must be able to see that the other nodes don't serve.
+    if is_first and planner.faults[name].makes_outage and planner.spare and more > 0 and not timing.on:
         fault = replace(fault, until_served=more)
-    return Scene((fault,), ALONE)
+    return Scene((fault,), ALONE, gap=timing.off)
 
 
 def meeting(planner: Planner, names: Collection[str], met: Collection[frozenset[str]]) -> Scene | None:

@@ -42,6 +42,12 @@ class Abilities(NamedTuple):
     """The faults that can wait for a call on a node's disk."""
     untolerated: Collection[str] = ()
     """The faults that the system doesn't claim to survive. No scene aims those at all nodes."""
+    start_together: bool = True
+    """Whether all nodes may start at once. Unlike a first start, a restart waits for no other role."""
+    serving: Collection[str] = ()
+    """The nodes that clients talk to."""
+    seconds_to_prove: float = 0.0
+    """For how long a fault has to be on to prove an outage under it."""
 
 
 @dataclass

@@ -13,6 +13,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from ..crash_points import as_series
@@ -31,6 +32,8 @@ QUIET_START_SECONDS = 1.0
 GAP_SECONDS = 0.3
 """The time of undisturbed work before each scene, once the system serves."""
 BLINK_SECONDS = 0.25
+SHORTEST_SECONDS, SHORT_SECONDS = 1.0, 2.6
+"""The range of how long a short fault lasts."""
 ALONE_SECONDS = 0.6
 """For so long a fault is on before an overlapping one begins. By then it has been seen to take effect."""
 
@@ -48,6 +51,8 @@ class Scene:
     """The crash points at which the main fault is preferably injected."""
     gap: float | None = None
     """The time without faults that follows it, if that is not `GAP_SECONDS`."""
+    is_basic: bool = False
+    """Whether a pass needs it (`basics.py`)."""
 
     @property
     def names(self) -> list[str]:
@@ -79,6 +84,7 @@ def in_a_row(
                 id=f"{kind.name}-{numbers[kind.name]}",
                 fault=split_aim(fault.fault)[0],
                 scene=(place, scene.name),
+                basic=scene.is_basic or UNSET,
             )
             if scene.at_crash_points and fault is scene.faults[0]:
                 entry = as_series(entry, kind, cluster, round(entry.planned_end, 3), scene.points)

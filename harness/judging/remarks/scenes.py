@@ -44,7 +44,8 @@ def scenes_not_played(facts: Facts, plan: Plan) -> dict[str, Any]:
     """Return the `scenes` that a drawn plan lacked the time for, and the `time_limit` that would do.
 
     They are those that did not fit into the plan, and those that slow recoveries have pushed past its end.
-    `triggers` has the scenes in which some fault waited for its trigger in vain.
+    `basics` are those among them that a longer run would have needed to pass. `triggers` has the scenes in
+    which some fault waited for its trigger in vain.
     """
     given = {fault.series or fault.id for fault in facts.faults}
     played = {facts.scenes[name] for name in given & facts.scenes.keys()}
@@ -65,5 +66,8 @@ def scenes_not_played(facts: Facts, plan: Plan) -> dict[str, Any]:
         took = max((fault.cleared or 0 for fault in facts.faults), default=0) / SECOND
         waits = max(0.0, took - planned) / max(1, len(played)) * len(missing)
         seconds = max(took, plan.duration) + sum(missing.values()) + waits
-        found |= {"scenes": list(missing), "time_limit": ROUNDING_SECONDS * ceil(seconds / ROUNDING_SECONDS)}
+        basics = plan.basics_left_out or ()
+        found |= {"basics": list(basics)} if basics else {}
+        found["scenes"] = [name for name in missing if name not in basics]
+        found["time_limit"] = ROUNDING_SECONDS * ceil(seconds / ROUNDING_SECONDS)
     return found

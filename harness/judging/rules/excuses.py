@@ -60,6 +60,7 @@ class Condition(Enum):
     DAMAGED = "on its damaged disk"
     WIPED = "on its wiped disk"
     REMOVED = "after its removal from the cluster"
+    MAY_EXIT = "as the fault said that it may"
     IN_DOUBT = "after a request to remove it from the cluster"
 
 
@@ -147,6 +148,8 @@ def _condition_after(action: Mapping[str, Any]) -> Condition | None:  # noqa: PL
     match action:
         case {"action": "SetDisk", "full": True}:
             return Condition.FULL
+        case {"action": "MayExit"}:
+            return Condition.MAY_EXIT
         case {"action": "FailCall"}:
             return Condition.FAILING
         case {"action": "ChangeMembers", "outcome": {"in_doubt": True}}:
@@ -193,7 +196,7 @@ def _has_met_harm(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
     if harm.condition in LEFT_ON_DISK:
         # A node that is written for splitbrain is tested for coping with damage. Only a server may stop.
         return node.is_server and incarnation.started <= _time_of_serving_again(facts, node, harm.cleared)
-    if harm.condition is Condition.REMOVED:
+    if harm.condition in (Condition.REMOVED, Condition.MAY_EXIT):
         return incarnation.started <= harm.cleared
     # The fault ends with a restart on a sound disk, so its span doesn't tell which process met it.
     return incarnation.had_bad_disk and incarnation.started <= harm.cleared

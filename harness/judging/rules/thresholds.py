@@ -22,11 +22,6 @@ MIN_ABORTS = 30
 MIN_JOBS_OF_OTHERS = background_jobs.MIN_JOBS_OF_OTHERS
 """The jobs that other workers must have ended before an idle one is blamed, as in `workers-recover`. With
 fewer, it may just have had no turn."""
-MAX_KEYS_CHANGED = 2_000
-"""The most keys that a run writes at its end, although it reads all of them.
-
-Writing all keys of an hour's run would take minutes.
-"""
 
 MIN_RECOVERIES = 4
 """A control run lasts at least this many times the system's `recovery`. The first is for its start."""
@@ -98,6 +93,8 @@ requests. It gets about as far each time, but may draw its limit at random."""
 
 SIGNIFICANCE_LEVEL = 0.01
 """A kind of operation may be missing from a time span by chance if that is at least this probable."""
+NEARBY = SECOND
+"""The operations of so long before and after a fault show which mix it met. The mix changes more slowly."""
 MANY_FAULTS = 100
 """A system that is late only after this many faults may have more and more to read at each restart."""
 LONG_FAULT = SECOND

@@ -5,11 +5,12 @@ Chance would add about one new kind with each run. What doesn't fit into the tim
 
 from __future__ import annotations
 
+from dataclasses import replace
 from random import Random
 from typing import TYPE_CHECKING
 
-from ...faults.scenes import scripts
-from ...faults.scenes.crashes import leader_stays_down
+from ...faults.scenes import basics, cuts, scripts
+from ...faults.scenes.crashes import RESTART_OF_ALL, leader_stays_down
 from ...faults.scenes.scene import Scene
 from .cases import BRIEF
 from .dense import has_dense_cases
@@ -42,6 +43,24 @@ def contest(space: RealSpace, random: Random) -> Scene | None:
 def brief_leaders(space: RealSpace, random: Random) -> Scene | None:
     """Return leaders that are cut off early, or None if there can be none."""
     return scripts.brief_leaders(space.planner(random), min(space.system.recovery, ELECTION_WAIT_SECONDS))
+
+
+def with_basics(space: RealSpace, case: RealCase, seconds: float) -> RealCase:
+    """Add the cuts, kills and pauses of a plain run's basics (`faults/scenes/basics.py`), if they fit.
+
+    The long cut takes the place of the case's first failover.
+    """
+    planner = space.planner(Random(f"basics/{case.seed}"), case.nodes)
+    kinds = [name for name, fault in space.faults.items() if fault.name in basics.AT_EACH_PLACE]
+    first = basics.each_kind(planner, kinds, seconds, seconds / 2)
+    added = [replace(scene, is_basic=True) for scene in (*first, *basics.other_places(planner, kinds, first))]
+    names = [scene.name for scene in case.scenes]
+    if RESTART_OF_ALL in names:
+        added = [scene for scene in added if scene.name != RESTART_OF_ALL]
+    if cuts.FAILOVER in names:
+        place = names.index(cuts.FAILOVER)
+        case = replace(case, scenes=(*case.scenes[:place], added.pop(0), *case.scenes[place + 1 :]))
+    return with_what_fits(case, added, seconds)
 
 
 def with_each_kind(

@@ -79,6 +79,12 @@ def roles_that_tolerate(system: type[System], fault: str, *, on_disk: bool = Fal
     return tuple([name for name in claims if fault in claims[name]] or filter(claims.get, claims))
 
 
+def roles_start_together(system: type[System]) -> bool:
+    """Return whether no role of an adapter waits for another before it starts."""
+    assert issubclass(system, Servers)
+    return not any(role.waits_for or role.once for role in roles_of(system).values())
+
+
 def beyond_roles(system: type[System], records: Iterable[FaultRecord], members: Sequence[Member]) -> str:
     """Return a sentence if a fault hit a role that doesn't tolerate it, although another one does."""
     if len(system.roles) == 1:

@@ -75,6 +75,28 @@ class Members(Three):
         pass
 
 
+class Leaving(Three):
+    def leave(self, db):
+        self.ask(db, "leave", None)
+
+
+class Tagged(Store):
+    """It keeps a checksum in an extended attribute, and claims no fault of its disk."""
+
+    tolerates = ("kill", "pause")
+    defaults = {"time_limit": 20, "rate": 30}
+    check = "import os; os.setxattr('.', 'user.sum', b'1')"
+
+    def start(self, node):
+        return ["sh", "-c", '"$1" -c "$0" && exec "$@"', self.check, *super().start(node)]
+
+
+class Choosy(Tagged):
+    """It refuses a file system that can't punch holes."""
+
+    check = "import os; os._exit(bool(os.system('echo x > probe; fallocate -p -l 1 probe')))"
+
+
 class Unconfirmed(Members):
     """The request to remove a node is never answered."""
 

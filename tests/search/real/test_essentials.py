@@ -48,13 +48,25 @@ def voter_and_rivals(verdict):
     return re.search(r"(\w+) was restarted after answering (\w+), and then asked by (\w+)\.", remark).groups()
 
 
-def test_the_first_minute_has_each_fault_and_a_contest(store):
-    case = RandomCases(store, 0, Progress()).next_case(54)
+def test_the_first_case_has_the_basics_each_fault_and_a_contest(store):
+    case = RandomCases(store, 0, Progress()).next_case(75)
     assert {name for scene in case.scenes for name in scene.names} >= set(store.faults)
     assert "contest" in lengths(case)
     brief = {name for scene in case.scenes if scene.name == "brief" for name in scene.names}
-    assert "kill" in brief
+    basics = {(fault.fault, fault.target) for fault in case.plan(store).faults if fault.basic}
+    assert {kind for kind, _ in basics} == {"partition", "kill", "pause"}
     assert set(case.plan(store).unclaimed) == {"slow", *brief}
+
+
+def test_a_contest_for_which_the_first_case_has_no_time_is_among_the_next(store):
+    source = RandomCases(store, 0, Progress())
+    assert any("contest" in lengths(source.next_case(54)) for _ in range(5))
+
+
+def test_the_first_minute_cuts_kills_and_pauses_a_follower():
+    space = open_space(RunOptions("etcd"))
+    faults = RandomCases(space, 0, Progress()).next_case(54).plan(space).faults
+    assert [fault.fault for fault in faults if fault.target == "follower"] == ["partition", "kill", "pause"]
 
 
 def test_a_node_that_has_caught_up_is_restarted_in_the_first_case(store):

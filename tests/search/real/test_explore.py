@@ -321,7 +321,8 @@ def test_a_newly_satisfied_assertion_is_news_and_one_that_no_run_satisfied_is_li
 @pytest.mark.costly
 def test_a_search_of_an_application_opens_with_dense_strikes_and_later_ones_vary(etcd):
     space = open_space(RunOptions(QUEUE, faults=("lost-reply", "kill")))
-    (opening,) = CaseGenerator(space, 0).opening(60).plan(space).faults
+    opening, *basics = CaseGenerator(space, 0).opening(60).plan(space).faults
+    assert {fault.target for fault in basics} >= {f"one of {role}" for role in space.system.roles}
     assert (opening.fault, opening.target, opening.parameters) == ("lost-reply", "all", {})
     assert CaseGenerator(etcd, 0).opening(60) is None
     later = [fault for case in cases(space, 20) for fault in case.plan(space).faults if fault.fault != "kill"]
@@ -366,9 +367,10 @@ def test_the_first_run_of_a_search_ends_at_its_violation(tmp_path):
 @pytest.mark.needs("redis-server")
 def test_a_search_of_several_roles_cuts_their_leader_off_first():
     space = open_space(RunOptions("redis-sentinel", faults=("partition", "lost-reply")))
-    *cuts, last = CaseGenerator(space, 0).opening(60).plan(space).faults
+    *cuts, last = CaseGenerator(space, 0).opening(60).plan(space).faults[:4]
     assert [cut.parameters for cut in cuts] == [{"shape": "leader-alone"}] * 3
     assert last.fault == "lost-reply"
-    (only,) = CaseGenerator(space, 0).opening(2.8 * space.system.recovery).plan(space).faults
-    assert only.parameters == {"shape": "leader-alone"}
-    assert only.lasts > cuts[0].lasts
+    first, *others = CaseGenerator(space, 0).opening(2.8 * space.system.recovery).plan(space).faults
+    assert first.parameters == {"shape": "leader-alone"}
+    assert first.lasts + first.until_served > space.system.recovery
+    assert all(fault.basic for fault in others)

@@ -1,0 +1,38 @@
+"""`run --dry-run` prints the plan and its time, and runs nothing."""
+
+import json
+
+import pytest
+
+from splitbrain.main import main
+
+pytestmark = pytest.mark.costly
+
+
+def printed(capsys, tmp_path, *words):
+    assert main(["run", "raft", "--seed", "1", "--dry-run", "--store", str(tmp_path / "store"), *words]) == 0
+    assert not (tmp_path / "store").exists()
+    return capsys.readouterr().out
+
+
+def test_it_lists_the_scenes_and_marks_the_basics(capsys, tmp_path):
+    text = printed(capsys, tmp_path)
+    assert "cut of a follower *" in text
+    assert "chase *" not in text
+    assert "too short for a cut of a follower" in " ".join(
+        printed(capsys, tmp_path, "--time-limit=9").split()
+    )
+
+
+def test_its_json_has_the_plan_and_both_times(capsys, tmp_path):
+    found = json.loads(printed(capsys, tmp_path, "--json", "--time-limit=60"))
+    assert found["plan"]["duration"] == 60
+    assert found["seconds"]["usual"] == 75 < found["seconds"]["longest"]
+
+
+def test_a_campaign_says_how_many_real_runs_fit(capsys, tmp_path):
+    plan = tmp_path / "night.toml"
+    plan.write_text('hours = 1\n[[tests]]\nsystem = "kv"\non = ["sim", "local"]\n')
+    assert main(["campaign", str(plan), "--dry-run", "--json", "--store", str(tmp_path / "store")]) == 0
+    fitting = {test["on"]: test["runs_that_fit"] for test in json.loads(capsys.readouterr().out)["tests"]}
+    assert fitting == {"sim": None, "local": 27}
