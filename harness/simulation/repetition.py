@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
@@ -50,6 +50,13 @@ class Repetition:
     remarks: Sequence[str]
 
 
+class Known(NamedTuple):
+    """A run that has been made and judged already, and the `kinds` of its violations."""
+
+    outcome: SimulatedOutcome
+    kinds: tuple[str, ...]
+
+
 def check_case(case: RunSpec, resolved: Resolved) -> None:
     """Check that a case fits its cluster.
 
@@ -94,8 +101,8 @@ def record(case: RunSpec, title: str = "") -> Replay:
     return recorded(case, title)[0]
 
 
-def recorded(case: RunSpec, title: str = "") -> tuple[Replay, SimulatedOutcome]:
-    """Run a case, and return it as a replay together with the outcome.
+def recorded(case: RunSpec, title: str = "", known: Known | None = None) -> tuple[Replay, SimulatedOutcome]:
+    """Run a case, and return it as a replay together with the outcome. A `known` run of it saves one.
 
     Raises:
         UsageError: the case does not fit its system.
@@ -106,13 +113,7 @@ def recorded(case: RunSpec, title: str = "") -> tuple[Replay, SimulatedOutcome]:
     resolved = resolve(case)
     case = with_hash_seed(case, resolved.system)
     check_case(case, resolved)
-    outcome = simulate(case, resolved, trace=True)
-    assessment = assess(resolved, outcome)
-    # A search near the run has to vary the times of its faults, and changed code must meet the same ones.
-    if (played := as_played(case, outcome)) != case:
-        again = simulate(played, resolved, trace=True)
-        if (reassessed := assess(resolved, again)).kinds[:1] == assessment.kinds[:1]:
-            case, outcome, assessment = played, again, reassessed
+    case, outcome, assessment = _at_fixed_times(case, resolved, known)
     assert outcome.trace is not None
     summary = next((violation.summary for violation in assessment.violations), NOTHING)
     failed = tuple(check.checker for check in assessment.checks if check.valid is False)
@@ -127,6 +128,29 @@ def recorded(case: RunSpec, title: str = "") -> tuple[Replay, SimulatedOutcome]:
         scenario=scenario_of(whole, simulate(whole, resolved, trace=True) if case.steps else outcome),
     )
     return replayed, outcome
+
+
+def _at_fixed_times(
+    case: RunSpec, resolved: Resolved, known: Known | None
+) -> tuple[RunSpec, SimulatedOutcome, Assessment]:
+    """Run a case with each fault at the time at which it came, unless it then fails in another way.
+
+    A search near the run has to vary the times of its faults, and changed code must meet the same ones.
+    """
+
+    def made(spec: RunSpec) -> tuple[RunSpec, SimulatedOutcome, Assessment]:
+        outcome = simulate(spec, resolved, trace=True)
+        return spec, outcome, assess(resolved, outcome)
+
+    as_planned = None
+    if known is None or not known.outcome.is_repeatable:
+        _, outcome, assessment = as_planned = made(case)
+        known = Known(outcome, assessment.kinds)
+    if (played := as_played(case, known.outcome)) != case:
+        _, _, assessment = fixed = made(played)
+        if assessment.kinds[:1] == known.kinds[:1]:
+            return fixed
+    return as_planned or made(case)
 
 
 def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition:

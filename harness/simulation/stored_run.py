@@ -3,8 +3,8 @@
 A case is the whole description of a simulated run, and its trace the list of its steps.
 `execute_simulated` takes these steps:
 
-1. It simulates the case, while another process does the same. If their traces differ, the nodes are not
-   deterministic.
+1. It simulates the case. If that has code of the user's, another process with another hash seed does the same
+   meanwhile. If their traces differ, the nodes are not deterministic.
 2. It writes the history, the faults and the nodes' notes as a real run would, and judges those files.
 3. If the traces agree and there is a violation, it writes a replay file, with which the run repeats exactly.
 """
@@ -17,6 +17,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 import orjson
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.histories import Journal
@@ -38,10 +39,10 @@ from ..store.directory import withdraw
 from ..store.recognise import REPLAY
 from ..support.slow_steps import slow_step
 from .control_run import case_to_repeat, simulate_control
-from .determinism import HASH_SEEDS, Divergence, compare_traces
+from .determinism import HASH_SEEDS, Divergence, compare_traces, needs_repeat
 from .longer_timeouts import CHECK_TIMEOUT, repeat_with_longer_timeouts
 from .programs import check_simulable_programs, with_hash_seed
-from .repetition import recorded
+from .repetition import Known, recorded
 from .replay_file import write_replay
 from .simulate import Lines, SimulatedOutcome, simulate
 
@@ -52,11 +53,17 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.properties import NodeNote
 
-    from ..backends.sim.trace import Keep, Trace
+    from ..backends.sim.trace import Keep
     from ..runner.loop import Watcher
     from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
+
+SECOND_RUN_LINES = 5_000
+"""The other process only begins a second run, since state that outlives a run mostly shows early in the next.
+
+A search, whose cases are short, repeats a whole one.
+"""
 
 
 @collection_rare()
@@ -86,24 +93,33 @@ def execute_simulated(
         # Only a whole trace tells of lost and late messages, which the usual network doesn't have.
         keep: Keep = "lines" if case.environment == USUAL and not case.overrides else "all and lines"
 
-        def here() -> Trace | None:
+        def here() -> list[str] | None:
             enough = _violation_detected(prepared, found) if fail_fast else None
             outcome = simulate(
                 case, resolved, trace=True, keep=keep, interrupted=interrupted, watch=watch, enough=enough
             )
             outcomes.append(outcome)
-            return None if outcome.cut_short else outcome.trace
+            assert outcome.trace is not None
+            outcome.trace.digest()  # which completes its lines
+            return None if outcome.cut_short else outcome.trace.lines
 
-        divergence = compare_traces(case, resolved, hash_seeds=HASH_SEEDS[:1], here=here)
+        is_repeated = needs_repeat(resolved)
+        hash_seeds = HASH_SEEDS[:1] if is_repeated else ()
+        divergence = compare_traces(
+            case, resolved, hash_seeds=hash_seeds, here=here, second_run_lines=SECOND_RUN_LINES
+        )
     stopped = found[0] if found else first_crash(outcomes[0].exits) if fail_fast else None
-    verdict, better_case = _keep(directory, written, outcomes[0], stopped, divergence)
+    verdict, better_case = _keep(
+        directory, written, outcomes[0], stopped, divergence, is_repeated=is_repeated
+    )
     if better_case and verdict.valid is not False:
         withdraw(directory)
         repeat = dataclasses.replace(prepared, spec=better_case)
         return execute_simulated(repeat, store, started, watch, fail_fast=fail_fast)
     if verdict.valid is False and divergence is None:
         with slow_step("writing the replay file"):
-            write_replay(directory.path / REPLAY, recorded(case)[0])
+            known = Known(outcomes[0], tuple(violation.kind for violation in verdict.violations))
+            write_replay(directory.path / REPLAY, recorded(case, known=known)[0])
     return verdict, directory
 
 
@@ -175,6 +191,8 @@ def _keep(
     outcome: SimulatedOutcome,
     stopped: str | None = None,
     divergence: Divergence | None = None,
+    *,
+    is_repeated: bool = False,
 ) -> tuple[Verdict, RunSpec | None]:
     """Write the files of a simulated run, complete its record, and return the verdict on those files.
 
@@ -194,6 +212,7 @@ def _keep(
         mishaps=outcome.mishaps,
         trace=None if outcome.trace is None else outcome.trace.digest(),
         divergence=None if divergence is None else divergence.sentence(),
+        unrepeated=not is_repeated or UNSET,
     )
     finish(directory, record, with_its_signal(recorded))
     verdict = judge(directory)

@@ -146,6 +146,16 @@ def test_a_node_that_reads_the_clock_makes_a_simulated_run_inconclusive_and_name
     assert "time.time_ns" in sanity_check["observed"]
 
 
+@pytest.mark.costly
+def test_only_a_run_with_code_of_the_user_is_repeated(splitbrain, examples):
+    def is_repeated(system):
+        ended = splitbrain("run", system, "--on", "sim", "--faults", "none", "--time-limit", 1, "--seed", 1)
+        return "trace-repeats" in [each["gate"] for each in ended.verdict["gates"]]
+
+    assert is_repeated(f"{examples}/volatile.py:Volatile")
+    assert not is_repeated("kv")
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("system", "bug"), [("raft", "unconfirmed-read"), ("raft", "forget-vote")])
 def test_fail_fast_ends_a_simulated_run_at_its_first_violation(shared_run, splitbrain, system, bug):

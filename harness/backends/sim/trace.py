@@ -28,6 +28,8 @@ from hashlib import blake2b
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias
 
+from orjson import dumps
+
 from splitbrain.systems.contract import SECOND, Reply, Send
 from splitbrain.systems.outbox import label
 
@@ -59,9 +61,17 @@ class TraceEntry(NamedTuple):
     fields: Any = None
 
     def line(self) -> str:
-        """Return the entry as a line of text. Lines are equal exactly if their entries are."""
+        """Return the entry as a line of text. Lines are equal if their entries are the same JSON."""
         time, kind, node, peer, message, fields = self
-        return f"{time} {kind} {node} {peer} {message} {fields!r}"
+        return f"{time} {kind} {node} {peer} {message} {_text(fields)}"
+
+
+def _text(fields: Any) -> str:
+    """Return the fields of an entry as JSON if they are a dictionary, which is much quicker than `repr`."""
+    try:
+        return dumps(fields).decode() if type(fields) is dict else repr(fields)
+    except TypeError:  # a number above 64 bits, a lone surrogate, or deep nesting
+        return repr(fields)
 
 
 Keep: TypeAlias = Literal["all", "entries", "lines", "all and lines"]
