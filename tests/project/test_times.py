@@ -16,6 +16,10 @@ def test_the_cases_of_a_function_are_summed_and_a_repeated_test_counts_once():
     assert times_in(results) == {"a.py::f": [5.0, 2], OTHERS: [0.5, 2]}
 
 
+def test_the_times_of_a_slow_machine_are_scaled():
+    assert times_in("9.00 s a.py::f\n1.50 s a.py::g\n", slowness=3) == {"a.py::f": [3.0, 1], OTHERS: [0.5, 1]}
+
+
 def test_a_long_test_gets_a_shard_to_itself():
     tests = ["a.py::long", *(f"a.py::short[{case}]" for case in range(6))]
     part_of = balanced(tests, 2, {"a.py::long": [60, 1], "a.py::short": [60, 6]})
