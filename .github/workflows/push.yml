@@ -56,6 +56,19 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/slow ${{ matrix.part }}/${{ strategy.job-total }}
 
+  references:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [raft, paxos, two-phase-commit, kv]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7
+      - run: make .venv/linked
+      - run: .venv/bin/splitbrain explore ${{ matrix.system }} --time-limit 60 --seed 0
+      - run: .venv/bin/splitbrain run ${{ matrix.system }} --time-limit 20 --seed 0
+
   pythons:
     strategy:
       fail-fast: false

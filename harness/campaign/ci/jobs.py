@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 
     from .needs import Needs
 
+SECONDS_AFTER_A_SEARCH = 20.0
+"""A simulated search finds far more than a real run, which then only tests sockets, signals and files."""
 STORE, PAGES, JUNIT = "splitbrain-runs", "splitbrain-pages", "splitbrain.xml"
 EXPORT = f"splitbrain serve --store {STORE} --html {PAGES}"
 IF_STORED = f"test ! -d {STORE} ||"
@@ -240,7 +242,6 @@ class Job:
         seconds = f"{self.seconds:g}"
         store = ("--store", STORE)
         is_timed = any(each.partition("=")[0] in ("--plan", "--time-limit") for each in self.options)
-        limit = () if is_timed else ("--time-limit", seconds)
 
         def command(words: Sequence[str], options: Sequence[str]) -> str:
             # The user's options come last, so that a `--seed` among them counts.
@@ -250,11 +251,15 @@ class Job:
         tests = {}
         for number, (system, search_options, night_options) in enumerate(self.systems, 1):
             name = "it" if len(self.systems) == 1 else _step_name(system, number, self.systems)
-            tests[f"Run {name} on real processes"] = JobStep(command(("run", system, *limit), self.options))
             if search_options is not None:
                 tests[f"Search {name} in simulation"] = JobStep(
                     command(("explore", system, "--time-limit", seconds), search_options)
                 )
+            real_seconds = (
+                self.seconds if search_options is None else min(self.seconds, SECONDS_AFTER_A_SEARCH)
+            )
+            limit = () if is_timed else ("--time-limit", f"{real_seconds:g}")
+            tests[f"Run {name} on real processes"] = JobStep(command(("run", system, *limit), self.options))
             if night_options is not None:
                 # A known bug must not end the search. `reports` shrinks the findings that need attention.
                 words = (
