@@ -36,3 +36,9 @@ def test_a_campaign_says_how_many_real_runs_fit(capsys, tmp_path):
     assert main(["campaign", str(plan), "--dry-run", "--json", "--store", str(tmp_path / "store")]) == 0
     fitting = {test["on"]: test["runs_that_fit"] for test in json.loads(capsys.readouterr().out)["tests"]}
     assert fitting == {"sim": None, "local": 27}
+
+
+def test_the_verdict_of_a_short_run_names_the_basics_that_did_not_fit(capsys, tmp_path):
+    words = ["run", "raft", "--on=sim", "--nodes=3", "--time-limit=8", "--rate=20", "--seed=1"]
+    assert main([*words, "--store", str(tmp_path)]) == 0
+    assert "cut of a follower" in " ".join(capsys.readouterr().out.split())

@@ -100,8 +100,9 @@ def not_tested_rows(gaps: NotTested | Json) -> list[Row]:
     clauses += [f"{listed(faults, 'or')} of a {roles}" for roles, faults in by_roles.items()]
     clauses += [f"workload {', '.join(map(short_name, gaps.workloads))}"] * bool(gaps.workloads)
     clauses += [plural(len(gaps.pairs), "fault pair")] * bool(gaps.pairs)
-    if gaps.scenes:
-        clauses.append(f"{plural(len(gaps.scenes), 'fault sequence')} (use --time-limit {gaps.time_limit})")
+    for_lack_of_time = [*gaps.basics, *[plural(len(gaps.scenes), "fault sequence")] * bool(gaps.scenes)]
+    if for_lack_of_time:
+        clauses.append(f"{', '.join(for_lack_of_time)} (use --time-limit {gaps.time_limit})")
     clauses += [plural(len(gaps.triggers), "triggered fault")] * bool(gaps.triggers)
     clauses += ["odd values"] * bool(gaps.values)
     return rows_of(NOT_TESTED, [*gaps.checks, "; ".join(filter(None, clauses))])
