@@ -51,7 +51,7 @@ jobs:
         if: ${{ always() }}
         run: |
           (test -d splitbrain-runs && command -v splitbrain > /dev/null) || touch splitbrain-untested
-          test ! -d splitbrain-runs || (mv splitbrain-runs unmasked-$$ && splitbrain runs mask --store unmasked-$$ && mv unmasked-$$ splitbrain-runs)
+          test ! -d splitbrain-runs || (mv splitbrain-runs unmasked-$$ && splitbrain runs mask --keep-committed --store unmasked-$$ && mv unmasked-$$ splitbrain-runs)
       - name: Save the findings of the nights
         if: ${{ always() }}
         uses: actions/cache/save@v6

@@ -24,6 +24,7 @@ from splitbrain.spec.code_identity import CodeIdentity, identify
 from splitbrain.spec.record import stored_record, write_record
 from splitbrain.store.directory import RunDirectory
 from splitbrain.store.findings.catalog import findings_of_store
+from splitbrain.store.findings.nights import Night
 from splitbrain.verdict import SanityCheck, Verdict
 from tests.campaign.test_weeks import make_nights_short
 from tests.campaign.tin import failing_cases, write_tin
@@ -205,6 +206,7 @@ def test_only_a_replay_of_todays_code_is_recorded_with_its_finding(
     if is_renamed:
         (tmp_path / "tin.py").rename("other.py")
         assert main(["findings", "replay", "--allow=."]) == 2
+        assert main(["findings", "replay", "--allow=.", "--pass-unseen"]) == 2  # a refusal is no pass
     assert main(["replay", str(stored[1].path / "replay.json"), "--allow=."]) == is_renamed
     (finding,) = findings_of_store(tmp_path / "store")
     assert (finding.state, any(night.is_failing for night in finding.nights)) == (state, False)
@@ -247,3 +249,13 @@ def test_a_bug_is_not_gone_before_each_new_call_was_struck(stored, tmp_path, bug
 
     answer = repeat_failure(failed, lambda: (missed, fixed), print, run_plan=run_plan)
     assert answer.repetitions.result == result
+
+
+@pytest.mark.costly
+def test_a_job_may_pass_a_finding_that_was_replayed_and_not_seen(stored, tmp_path, monkeypatch):
+    def not_seen(_store, due, **_):
+        return Night(finding=due.finding.id, started="2027-01-01", change="not seen", tries=3)
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("splitbrain.campaign.retests.replay_finding", not_seen)
+    assert [main(["findings", "replay", "--allow=.", *more]) for more in ([], ["--pass-unseen"])] == [2, 0]
