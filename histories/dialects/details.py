@@ -5,6 +5,7 @@ Few checks look at them, so they stay in the table until one does.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -20,7 +21,7 @@ from .timeline import GIVEN_UP
 
 if TYPE_CHECKING:
     from array import array
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Mapping
 
     from ..history import Draft
     from .drafting import Drafted, Entries
@@ -43,15 +44,29 @@ class Origins:
             if doubt == GIVEN_UP:
                 self.answers[drafted.indices[position]] = NOWHERE
 
-    def by_process(self) -> dict[int, list[list[int]]]:
+    def by_process(self) -> dict[int, Sequence[list[int]]]:
         """Return the numbers of the records of each operation, in the order of a process's invocations."""
-        found: dict[int, list[list[int]]] = {}
-        for process, request, answer in zip(self.process, self.requests, self.answers, strict=True):
-            if request != NOWHERE:
-                found.setdefault(process, []).append(
-                    [request] if answer in (request, NOWHERE) else [request, answer]
-                )
-        return found
+        begun = places_from(self.requests, 0)
+        processes = picked(self.process, begun)
+        codes, firsts = number_rows(processes)
+        groups = Coded(codes, picked(processes, firsts), is_compact=True).groups()
+        return {process: _RecordsOf(self, picked(begun, places)) for process, places in groups}
+
+
+class _RecordsOf(Sequence[list[int]]):
+    """The records of some operations. A witness asks for only a few."""
+
+    def __init__(self, origins: Origins, indices: array[int]) -> None:
+        self._origins = origins
+        self._indices = indices
+
+    def __len__(self) -> int:
+        return len(self._indices)
+
+    def __getitem__(self, place: Any) -> Any:
+        index = self._indices[place]
+        request, answer = self._origins.requests[index], self._origins.answers[index]
+        return [request] if answer in (request, NOWHERE) else [request, answer]
 
 
 class UnreadFields:

@@ -111,7 +111,7 @@ class Log:
         return [each for each in self.functions if known and each and each not in known and not kind_of(each)]
 
     @cached_property
-    def records_by_process(self) -> dict[int, list[list[int]]]:
+    def records_by_process(self) -> dict[int, Sequence[list[int]]]:
         """By process, the numbers of each operation's records. Ask for it only once the history is made."""
         return {} if self._origins is None else self._origins.by_process()
 

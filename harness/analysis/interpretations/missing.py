@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from splitbrain.histories import History
+    from splitbrain.histories.coded import Coded
     from splitbrain.histories.dialects.log import Log
 
 ERROR, ARGUMENT, RESULT = "error", "argument", "result"
@@ -43,7 +44,7 @@ class Gap(NamedTuple):
 def gaps_in(history: History) -> list[Gap]:
     """Return what the successful operations of a log lack."""
     log = history.log
-    if log is None or log.is_native:
+    if log is None or log.is_native or not any(_may_lack(log, each) for each in history.functions):
         return []
     by_function: dict[str, list[tuple[int, list[int]]]] = defaultdict(list)
     seen = Counter[int]()
@@ -61,17 +62,30 @@ def gaps_in(history: History) -> list[Gap]:
     return sorted(gaps)
 
 
-def _gaps_of(log: Log, function: str, calls: list[tuple[int, list[int]]]) -> Iterator[Gap]:
-    is_table = log.format == "csv"
-    is_read = kind_of(function) == "read"
+def _roles(log: Log, function: str) -> list[str]:
+    """Return the roles in which the operations of a function may have gaps."""
+    return [RESULT] * (log.format == "csv") if kind_of(function) == "read" else [ERROR, ARGUMENT]
 
+
+def _has(log: Log, path: str, role: str) -> Coded[bool]:
+    """Return for each record whether it has a field. In a table, only an error may be empty."""
+    if log.format == "csv" and role != ERROR:
+        return log.table.column(path).map(lambda cell: cell not in (None, ""))
+    return log.table.layouts.map(lambda names: any(f"{name}.".startswith(f"{path}.") for name in names))
+
+
+def _may_lack(log: Log, function: str) -> bool:
+    """Return whether any record at all lacks a field that a function needs, which is quickly seen."""
+    paths = ((path, role) for role in _roles(log, function) for path in log.reading.fields(role, function))
+    return not all(all(_has(log, path, role).distinct()) for path, role in paths)
+
+
+def _gaps_of(log: Log, function: str, calls: list[tuple[int, list[int]]]) -> Iterator[Gap]:
     table = log.table
 
     @cache
     def having(path: str, role: str) -> list[bool]:
-        if is_table and role != ERROR:
-            return list(table.column(path).map(lambda cell: cell not in (None, "")))
-        return list(table.layouts.map(lambda names: any(f"{name}.".startswith(f"{path}.") for name in names)))
+        return list(_has(log, path, role))
 
     def has(records: list[int], path: str, role: str) -> bool:
         return any(map(having(path, role).__getitem__, records))
@@ -81,8 +95,7 @@ def _gaps_of(log: Log, function: str, calls: list[tuple[int, list[int]]]) -> Ite
     def errors(records: list[int]) -> tuple[str, ...]:
         return tuple(str(field[number]) for number in records for field in error_fields if field[number])
 
-    roles = [RESULT] * is_table if is_read else [ERROR, ARGUMENT]
-    for role in roles:
+    for role in _roles(log, function):
         paths = log.reading.fields(role, function)
         lacking = [call for call in calls if not any(has(call[1], path, role) for path in paths)]
         if role == RESULT:  # an error that is an answer, such as "key not found", stands for the cell

@@ -15,12 +15,14 @@ from array import array
 from dataclasses import replace
 from itertools import accumulate, groupby, islice
 from math import lgamma, log
-from operator import sub
+from operator import lt, sub
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import freeze
-from splitbrain.histories.columns import is_rising
+from splitbrain.histories.coded import NEVER_EQUAL, Coded, kinds_of
+from splitbrain.histories.columns import filled, is_rising, picked, put
 from splitbrain.histories.history import INFO, LAST, NEVER, NO_TIME, OK, History
+from splitbrain.histories.tabled import Tabled
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
@@ -134,9 +136,24 @@ def _client_goes_back(history: History) -> bool:
     return False
 
 
+def _follow_all_writes(history: History) -> bool:
+    """Return whether the columns show at once that no read ended before a write of its value began."""
+    values, results = history.values, history.results
+    if not (isinstance(values, Tabled) and isinstance(results, Tabled) and is_rising(history.time)):
+        return False
+    if values.table is None or values.table is not results.table or not kinds_of(values.table) <= NEVER_EQUAL:
+        return False
+    table = Coded.by_keys(values.table, values.table)
+    latest = filled(len(table.values), NO_TIME)
+    put(latest, picked(table.codes, values.places), history.time, 0)
+    if None in table.values:
+        latest[table.values.index(None)] = NO_TIME
+    return not any(map(lt, history.end_time, picked(latest, picked(table.codes, results.places))))
+
+
 def _early_reads(history: History) -> Iterator[tuple[int, int]]:
     """Yield each read that ended before the only write of its value began, and by how much."""
-    if NO_TIME in history.time:
+    if NO_TIME in history.time or _follow_all_writes(history):
         return
     writers = _writers(history)
     for index, (result, value) in enumerate(zip(history.results, history.values, strict=True)):
