@@ -1,28 +1,35 @@
 """How many planted bugs one plain `splitbrain run` finds, beside a schedule in the manner of Jepsen's.
 
     python benchmarks/run_power.py [FOLDER | FILE | FILE:CLASS ...] [--seeds 3] [--independent]
+    python benchmarks/run_power.py [FOLDER | FILE | FILE:CLASS ...] --minute [--splitbrain PATH]
     python benchmarks/run_power.py textbook blind [--correct] [--side-by-side 2] [--splitbrain PATH]
 
-The first form simulates a run of 30 s at 30 operations a second for each seed and bug, by default those of
+The first form simulates a default run for each seed and bug, by default those of
 `planted_bugs/`. With `--independent`, the run has the same kinds of fault, but each family of them is
 switched on and off by a clock of its own, every ten seconds on average, and hits any number of nodes. To
 measure another release, run this script with its Python.
 
-The second form makes one default run of each of those stores on real processes.
+The second form gives each bug a minute of `explore`, and a minute of simulated runs on each of two cores.
+
+The third form makes one default run of each of those stores on real processes.
 """
 
 import argparse
 import json
+import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
 import tomllib
+from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 from random import Random
-from time import monotonic
+from time import monotonic, sleep
 
 from msgspec.structs import replace
 
@@ -36,7 +43,8 @@ from splitbrain.spec.run_spec import RunSpec
 
 HERE = Path(__file__).parent
 STORES = ("textbook", "blind")
-RATE, MEAN_INTERVAL = 30, 10.0
+MINUTE, MEAN_INTERVAL = 60, 10.0
+INVALID = 1
 OF_PROCESSES = ("kill", "pause", "power-cut", "blackout")
 SHAPES = ("one-node", "halves", "bridge", "majorities-ring")
 
@@ -84,11 +92,53 @@ def _aimed(
 
 def is_found(bug: str, seed: int, *, independent: bool) -> bool:
     """Simulate one default run, and return whether it has a violation."""
-    run = prepare(RunOptions(bug, on="sim", rate=RATE, seed=seed))
+    run = prepare(RunOptions(bug, on="sim", seed=seed))
     spec = replace(run.spec, environment=USUAL)
     if independent:
         spec = replace(spec, plan=independent_plan(spec, has_leader="leader" in run.resolved.system.leaders))
     return bool(assess(run.resolved, simulate(spec, run.resolved)).kinds)
+
+
+def seconds_to_find(commands: list[list[str]]) -> float | None:
+    """Run commands side by side for a minute at most, and return when the first was INVALID, if any was."""
+    with tempfile.TemporaryDirectory() as folder:
+        began = monotonic()
+        running = [
+            subprocess.Popen(
+                [*command, "--store", folder],
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
+                start_new_session=True,
+            )
+            for command in commands
+        ]
+        codes: list[int | None] = [None]
+        while None in codes and INVALID not in codes and monotonic() - began < MINUTE:
+            sleep(0.1)
+            codes = [process.poll() for process in running]
+        seconds = monotonic() - began
+        for process in running:
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+    return seconds if INVALID in codes else None
+
+
+def compare_in_a_minute(bugs: list[str], splitbrain: str) -> None:
+    """Print how soon `explore` and `run` find each bug, and how many they find."""
+    found = Counter[str]()
+    for bug in bugs:
+        runs = [splitbrain, "run", bug, "--on", "sim", "--runs", "100", "--seed"]
+        cells = []
+        for name, commands in {
+            "explore": [[splitbrain, "explore", bug, "--time-limit", str(MINUTE)]],
+            "run": [[*runs, "1"], [*runs, "101"]],
+        }.items():
+            seconds = seconds_to_find(commands)
+            found[name] += seconds is not None
+            cells.append(f"{name} {'-' if seconds is None else f'{seconds:.0f} s':5}")
+        print(f"{bug.rpartition('/')[2]:60} {'   '.join(cells)}", flush=True)
+    print(f"Of {len(bugs)} bugs, `explore` finds {found['explore']}, and `run` {found['run']}.")
 
 
 def bugs_in(place: str) -> Iterator[str]:
@@ -124,6 +174,7 @@ def main() -> None:
     parser.add_argument("bugs", nargs="*", default=[str(HERE / "planted_bugs")])
     parser.add_argument("--seeds", type=int, default=3)
     parser.add_argument("--independent", action="store_true")
+    parser.add_argument("--minute", action="store_true")
     parser.add_argument("--correct", action="store_true")
     parser.add_argument("--side-by-side", type=int, default=1)
     parser.add_argument("--splitbrain", default=str(Path(sys.executable).with_name("splitbrain")))
@@ -139,8 +190,12 @@ def main() -> None:
         invalid, unknown = map(verdicts.count, ("INVALID", "UNKNOWN"))
         print(f"{invalid} of {len(stores)} are INVALID, and {unknown} UNKNOWN.")
         return
+    bugs = [bug for place in arguments.bugs for bug in bugs_in(place)]
+    if arguments.minute:
+        compare_in_a_minute(bugs, arguments.splitbrain)
+        return
     finds = []
-    for bug in (bug for place in arguments.bugs for bug in bugs_in(place)):
+    for bug in bugs:
         seeds = range(1, arguments.seeds + 1)
         finds.append(sum(is_found(bug, seed, independent=arguments.independent) for seed in seeds))
         print(f"{bug.rpartition('/')[2]:80} {finds[-1]}", flush=True)

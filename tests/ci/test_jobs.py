@@ -389,10 +389,10 @@ def test_a_job_gets_the_privileges_that_the_faults_of_a_plan_or_campaign_need(wr
 
 
 @pytest.mark.parametrize("service", ["github", "gitlab"])
-def test_each_of_several_systems_is_run_and_searched_with_the_options(written, service):
+def test_each_of_several_systems_is_searched_and_run_with_the_options(written, service):
     text = written(service, "raft", "kv", "./script", "--", "--rate", "5").out
     calls = [call for call in calls_of(commands_of(service, text)[1:]) if call[1] in ("run", "explore")]
-    tested = [("run", "raft"), ("explore", "raft"), ("run", "kv"), ("explore", "kv"), ("run", "./script")]
+    tested = [("explore", "raft"), ("run", "raft"), ("explore", "kv"), ("run", "kv"), ("run", "./script")]
     at_night = [("explore", "./script")] * (
         service == "github"
     )  # which has the condition outside the command
