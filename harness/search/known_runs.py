@@ -18,8 +18,8 @@ from ..judging.conclusion.suspicions import has_outage
 from ..runner.prepare import prepare_again
 from ..runner.run import execute
 from ..runner.signals import passing_interrupts_on
-from ..simulation.check_case import assess
 from ..simulation.edits import without_faults
+from ..simulation.follow_up import settle
 from ..simulation.simulate import simulate
 from ..simulation.stored_run import keep_case
 from ..spec.record import read_record
@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from ..store.findings.known import Marks
     from ..store.findings.marks import Controls
 
+WITHOUT_ITS_FAULTS = "Without the faults of a known finding"
 MAX_CONFIGURATIONS = 3
 """The seeds are marked for at most so many configurations at once. A campaign marks those of its others."""
 
@@ -89,14 +90,17 @@ def _control(spec: RunSpec, store: Path) -> str:
     now = datetime.now(UTC)
     if is_simulated(spec.on):
         resolved = resolve(spec)
-        if assess(resolved, simulate(spec, resolved)).violations:
-            keep_case(spec, store, now)
+        outcome, assessment, _ = settle(resolved, simulate(spec, resolved))
+        if assessment.violations:
+            keep_case(outcome.case, store, now)
+        elif assessment.outage:
+            return f"{WITHOUT_ITS_FAULTS}, a simulated run had an outage: {assessment.outage}"
         return ""
     become_root(spec.on, all_users=spec.is_of_compose_project)
     with passing_interrupts_on():
         verdict, run = execute(prepare_again(spec), store, now, lambda *_: None)
     if has_outage(RunResult(system="", started="").with_verdict(run.read_verdict())):
-        return f"Without the faults of a known finding, {run.path} had an outage: {verdict.reason}"
+        return f"{WITHOUT_ITS_FAULTS}, {run.path} had an outage: {verdict.reason}"
     if verdict.valid is not False:
         withdraw(run)
     return ""
