@@ -122,17 +122,21 @@ def test_a_wanted_cas_gets_a_key_with_a_value(seed):
 
 @pytest.mark.costly
 @pytest.mark.usefixtures("hardly_any_write")
-def test_each_kind_succeeds_between_two_faults_that_are_a_second_apart():
+def test_each_kind_succeeds_between_any_two_scenes_of_a_run():
     run = prepare(RunOptions("kv", "sim", faults=("kill",), time_limit=60, rate=20, seed=1))
     outcome = simulate(run.spec, run.resolved)
+    scenes = {fault.id: fault.scene for fault in run.spec.plan.faults}
+    records = sorted(
+        (each for each in outcome.records if each.began is not None), key=lambda each: each.began
+    )
     served = [
         {
             line["f"]
             for line in outcome.lines
             if line["type"] == "ok" and last.cleared < line["time"] < following.began
         }
-        for last, following in pairwise(outcome.records)
-        if following.began - last.cleared > SECOND
+        for last, following in pairwise(records)
+        if scenes[last.id] != scenes[following.id]
     ]
     assert len(served) > 5
     assert all(kinds == set(run.resolved.workload.functions) for kinds in served)

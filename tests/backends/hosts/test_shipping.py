@@ -219,7 +219,7 @@ def test_behind_a_script_only_the_program_that_was_built_may_run(project, path, 
 
 
 @pytest.mark.costly
-def test_a_build_of_which_nothing_reaches_the_hosts_is_no_pass(project):
+def test_a_build_of_which_nothing_reaches_the_hosts_is_objected_to(project):
     built = BuiltPrograms(*adapter(project, "python3"), is_remote=True, uploads=False)
     assert "ran nothing from it" in built.objection(
         [ServerProgram("n1", "python3", executed={"/bin/python3": "1"})]

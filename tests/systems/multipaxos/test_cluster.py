@@ -62,7 +62,7 @@ def test_a_server_catches_up_before_it_leads(writes, compact_after):
         assert net.call("get", "k", at=late) == "x" * writes
 
 
-def test_no_promise_is_made_for_groups_that_a_snapshot_has_replaced():
+def test_no_promise_is_made_for_slots_that_a_snapshot_has_replaced():
     with cluster(compact_after=4) as (net, leader, late, other):
         net.drop(dest=late)
         for number in range(6):
