@@ -14,7 +14,8 @@ the power of all nodes soon after the start, even the stream's own definition is
 `--setting sync_interval=always` makes it sync before each acknowledgement.
 
 The run with `watch` was invalid in 4 of 4 tries. NATS 2.10.27 from Debian 13 had no violation in 4 tries, of
-which one was unknown. The workload `queue` uses a pull consumer with acknowledgements.
+which one was unknown. A plain run of 2.9.10 can meet the same bug, as messages that one node lacks. The
+workload `queue` uses a pull consumer with acknowledgements.
 """
 
 import asyncio
@@ -53,7 +54,7 @@ class Nats(Servers):
             settings={"sync_interval": ""},
         ),
         KnownSymptom(
-            "^(conflicting-revision|missed-event|unexpected-event)",
+            "^(conflicting-revision|(missed|unexpected)-event|(missing|duplicate)-elements|lost-write)",
             "Replicas of a stream may hold different messages under one number.",
             "https://github.com/nats-io/nats-server/pull/5939",
             fixed_in=("2.10.27",),  # the oldest release in which we did not see it
