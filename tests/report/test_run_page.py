@@ -100,12 +100,12 @@ def test_a_crash_is_told_with_its_time_and_fault(tmp_path, capsys):
 
 
 @pytest.mark.costly
-def test_a_valid_run_takes_twelve_lines_besides_what_it_left_out_and_verbose_adds_more(run, capsys):
+def test_a_valid_run_takes_ten_lines_with_what_it_left_out_and_verbose_adds_more(run, capsys):
     assert main(["check", str(run)]) == 0
     lines = capsys.readouterr().out.splitlines()
-    (left_out,) = (line for line in lines if "Not tested" in line)
-    assert "the faults pause, power-cut and slow-disk" in left_out
-    assert len(lines) <= 12 + 1
+    (left_out,) = (line for line in lines if "not tested" in line)
+    assert "pause, power-cut, slow-disk" in left_out
+    assert len(lines) <= 10
     main(["check", str(run), "--verbose"])
     told = capsys.readouterr().out
     assert "99th percentile" in told

@@ -166,7 +166,7 @@ def test_a_replay_names_the_rules_as_faults_that_the_system_has_to_survive(tmp_p
         cluster.check()
     ended = splitbrain("replay", raised.value.path, json_output=False)
     said = " ".join(ended.out.split())
-    assert "under 2 faults (1 dropped-messages, 1 held-messages)" in said
+    assert "during dropped messages and held messages" in said
     assert "beyond the fault model" not in said
 
 

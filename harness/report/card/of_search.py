@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ...search.extent import LEAST_RUNS, Reached
 from ...search.verdict import article
-from ...steps import LEFT_OUT, Then
+from ...steps import IF_DELAY_IS_NORMAL, LEFT_OUT, Then
 from ...store.findings.titles import title_of
 from ...store.stored_verdict import StoredVerdict
 from ...support.documents import Json, typed
@@ -32,10 +32,12 @@ MAX_POINTS_NAMED = 5
 HOUR = 3600
 
 
-def card_of_runs(verdict: ManyRuns, asked: Typed, seconds: float, settling: Sequence[str] = ()) -> Card:
+def card_of_runs(
+    verdict: ManyRuns, asked: Typed, seconds: float, settling: Sequence[str] = (), least_runs: int = 1
+) -> Card:
     """Return the headline and the step of a search that took `seconds`.
 
-    `settling` are the commands that repeat its runs without a verdict.
+    `settling` are the commands that repeat its runs without a verdict. A pass needs `least_runs`.
     """
     card = card_of_conclusion(verdict, asked, verdict.doubts)
     step = verdict.steps[0] if verdict.steps else None
@@ -43,14 +45,17 @@ def card_of_runs(verdict: ManyRuns, asked: Typed, seconds: float, settling: Sequ
         steps = [NextStep(step.text, settling[0]), *(NextStep(command=other) for other in settling[1:])]
         return card._replace(steps=steps)
     if step and step.then in (Then.LONGER, Then.SETTLE):
-        return card._replace(steps=[NextStep(step.text, str(_for_longer(asked, verdict.runs, seconds)))])
+        runs = max(LONGER_FACTOR * verdict.runs, least_runs)
+        steps = [NextStep(step.text, str(_for_longer(asked, runs, seconds)))]
+        if step.then is Then.SETTLE:
+            steps.append(NextStep(IF_DELAY_IS_NORMAL.text))
+        return card._replace(steps=steps)
     return card
 
 
 def _for_longer(asked: Typed, runs: int, seconds: float) -> Typed:
     if asked.value_of("--runs") and not asked.value_of("--time-limit"):
-        is_simulated = runs > seconds  # a real run takes many seconds
-        return asked.changed("--runs", max(LONGER_FACTOR * runs, LEAST_RUNS * is_simulated))
+        return asked.changed("--runs", runs)
     return asked.changed("--runs", LEFT_OUT, "--time-limit", longer(ceil(seconds)))
 
 
@@ -98,7 +103,10 @@ def card_of_search(
         steps = _steps_for(worst.file, [other.file for other in others])
         card = card._replace(rows=[*rows, *card.rows], steps=steps)
     else:
-        card = card_of_runs(verdict, asked, verdict.seconds, [command("replay", file) for file in files[:1]])
+        # A simulation repeats exactly, so a replay helps only a run that was not checked.
+        is_unchecked = any(step.then is Then.CHECK for step in verdict.steps[:1])
+        replays = [command("replay", file) for file in files[:1] if is_unchecked]
+        card = card_of_runs(verdict, asked, verdict.seconds, replays, LEAST_RUNS)
     rows = [*card.rows, Row("runs", _runs_in_words(verdict))]
     if undecided.runs:
         reasons = [run.reason for run in undecided.seeds]
