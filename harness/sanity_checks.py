@@ -275,7 +275,7 @@ def by_kind(fault: str) -> str:
 
 
 def with_article(fault: str) -> str:
-    """Return the name of a kind of fault as a noun: "a kill", "an upgrade", "a lossy network", "held messages"."""
+    """Return the name of a kind of fault as a noun: "an upgrade", "a lossy network", "held messages"."""
     if fault.endswith("-messages"):
         return fault.replace("-", " ")
     noun = f"{fault} network" if fault in ("lossy", "slow") else fault

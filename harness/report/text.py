@@ -77,6 +77,7 @@ def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> lis
         initial_indent=first,
         subsequent_indent=" " * len(first) if rest is None else rest,
         break_on_hyphens=False,
+        break_long_words="https://" not in text,  # a link has to stay whole
     )
     return [line.replace("\N{NO-BREAK SPACE}", " ") for line in lines] or [first.rstrip()]
 

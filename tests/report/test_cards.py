@@ -2,6 +2,7 @@
 
 import shlex
 from pathlib import Path
+from types import SimpleNamespace
 
 import click
 import pytest
@@ -16,10 +17,11 @@ from splitbrain.report.campaign_summary import CampaignSummary
 from splitbrain.report.card.commands import Typed
 from splitbrain.report.card.of_campaign import card_of_campaign
 from splitbrain.report.card.of_run import card_of
+from splitbrain.report.card.of_search import card_of_found, card_of_runs
 from splitbrain.report.card.sentences import opening
 from splitbrain.report.card.text import as_text
 from splitbrain.sanity_checks import SANITY_CHECKS
-from splitbrain.steps import Step, Then
+from splitbrain.steps import MORE_TIME, SETTLE, Step, Then
 from splitbrain.store.directory import RunDirectory
 from splitbrain.store.stored_verdict import StoredVerdict
 from splitbrain.support.documents import typed
@@ -227,3 +229,24 @@ def test_the_command_of_a_step_has_no_secret_that_was_typed():
         command = str(typed_command())
     assert command.startswith("splitbrain explore kv ")
     assert [word for word in ("tiger", "otter", "--json") if word in command] == []
+
+
+def test_a_symptom_that_is_known_upstream_shows_once_in_a_run_and_in_a_search():
+    link = "https://a.test/" + "long-" * 20
+    told = f"This symptom is known upstream. It forgets. See {link}"
+    stored = conclude([PASSED], remarks=[Alarm(told)], run="r").to_json()
+    stored |= {"valid": False, "violations": [{"kind": "CRASH", "summary": "n1 crashed."}]}
+    stored["context"] = {"upstream": [{"kind": "CRASH", "sentence": "It forgets.", "link": link}]}
+    run = typed(StoredVerdict, stored)
+    search = SimpleNamespace(reason="1 run failed.", doubts=())
+    for card in (card_of(run), card_of_found(search, run.violations[0], run)):
+        assert as_text(card, width=80).count(link) == 1
+
+
+@pytest.mark.parametrize("step", [SETTLE, MORE_TIME])
+def test_a_longer_search_has_the_runs_for_a_pass_however_slow_the_machine_was(step):
+    search = SimpleNamespace(
+        valid="unknown", reason="Too little.", steps=(step,), offers=(), doubts=(), runs=2
+    )
+    card = card_of_runs(search, Typed(("explore", "kv"), (("--runs", "2"),)), seconds=60, least_runs=100)
+    assert card.steps[0].command == "splitbrain explore kv --runs 100"

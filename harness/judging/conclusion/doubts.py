@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from ...store.run_journals import RunResult
     from .tally import Tally
 
+NONE_IN_TIME = "No run finished in time: raise --time-limit."
 SEEDS_NAMED = 5
 LEAST_VALID_SHARE = 0.1
 """If known findings fail runs, at least this share of the runs, or else `FEW_RUNS` of them, must pass.
@@ -189,7 +190,8 @@ def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:
         )
     if tally.stuck:
         why = f"{tally.stuck[:1].upper()}{tally.stuck[1:]}"
-        yield Doubt(Cause.INTERRUPTED, f"The search stopped after {counted}. {why}", steps.CORRECT_IT)
+        step = steps.MORE_TIME if NONE_IN_TIME in why else steps.CORRECT_IT
+        yield Doubt(Cause.INTERRUPTED, f"The search stopped after {counted}. {why}", step)
     if tally.unrepeated:
         seeds = sorted(tally.unrepeated)[:SEEDS_NAMED]
         yield Doubt(

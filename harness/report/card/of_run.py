@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
-from ...causes import Cause
+from ...causes import USUAL_STEPS, Cause
 from ...migrations.verdicts import is_told_by_a_row, old_outage_in_brief
 from ...remarks import Alarm, Aside, Caveat
 from ...sanity_checks import with_article
@@ -144,7 +144,8 @@ def _of_unknown(verdict: StoredVerdict, origin: Origin) -> Card:
         *rows_of(WARNING, [untold(verdict, problems)]),
     ]
     details = rows_of("undecided", [other.source for other in others])
-    steps = [] if verdict.error else origin.steps(first.steps)
+    on_idle_machine = [USUAL_STEPS[Cause.BUSY_MACHINE]] if is_busy_untold else []
+    steps = [] if verdict.error else origin.steps(dict.fromkeys([*on_idle_machine, *first.steps]))
     return Card("UNKNOWN", headline, rows, steps, details=details)
 
 
@@ -190,6 +191,11 @@ def violation_card(violation: StoredViolation, context: Context, title: str = ""
     ) and ";" not in headline:
         headline += f", during {listed(kinds)}" if len(kinds) <= 2 else f", during {len(during)} faults"
     lead = [merged(violation.summary, reason), witness.where, *context.strike.lost]
+    lead += [
+        f"This symptom is known upstream. {known.sentence} See {known.link}"
+        for known in context.upstream
+        if known.kind == violation.kind
+    ]
     return Card("INVALID", f"{headline}.", lead=[*filter(None, lead)], evidence=Evidence(violation, context))
 
 
