@@ -7,7 +7,8 @@ The usual verdicts of `splitbrain run` with Valkey 9.1.0:
     run valkey-cluster --faults migrate-slot,kill --time-limit 12
         valid
 
-Valkey syncs before each reply. The cluster has three primaries and no replicas.
+Valkey syncs before each reply. The cluster has three primaries and no replicas. Its plain run can be
+invalid, because a power cut may empty a node's `nodes.conf`. docs/bugs/valkey.md describes that bug.
 """
 
 import random
