@@ -42,7 +42,8 @@ class KnownSymptom:
 
     def __post_init__(self) -> None:
         re.compile(self.pattern)
-        if str in (type(self.fixed_in), type(self.faults)):
+        lists: tuple[object, ...] = (self.fixed_in, self.faults)
+        if any(isinstance(each, str) for each in lists):
             raise TypeError('`fixed_in` and `faults` are tuples, such as ("3.5.17",)')
         for version in filter(None, (self.since, *self.fixed_in)):
             if not _numbers(version):

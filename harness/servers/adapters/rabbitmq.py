@@ -4,6 +4,9 @@ The usual verdicts of `splitbrain run` with RabbitMQ 4.2.5:
 
     run rabbitmq --faults kill --time-limit 15
         valid
+
+A plain run can be invalid, because a power cut may damage the file of feature flags, and the node then
+can't boot. docs/bugs/rabbitmq.md describes that bug.
 """
 
 from collections.abc import Sequence
