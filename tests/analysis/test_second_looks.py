@@ -248,3 +248,16 @@ def test_the_pieces_of_a_long_key_are_not_compared_with_each_read():
     lines = in_turn((0, "append", "ab", "ab"), (0, "append", "c", "c"), (0, "get", None, Text("abc")))
     assert values.null_word(splitbrain.load_history(lines)) is None
     assert values.null_word(splitbrain.load_history(lines + in_turn((0, "get", None, "abx")))) == "abx"
+
+
+@pytest.mark.parametrize(("read_at", "valid"), [(1, "unknown"), (30, False)])
+def test_a_read_before_its_write_in_a_table_may_be_skew_of_the_clocks(tmp_path, read_at, valid):
+    rows = [
+        "a,put,1,-9,-8",
+        "c,get,1,-7,-6",
+        "a,put,2,10,11",
+        "a,put,3,20,21",
+        f"b,get,2,{read_at},{read_at + 1}",
+    ]
+    (tmp_path / "table.csv").write_text("\n".join(["client,op,value,start,end", *rows, ""]))
+    assert splitbrain.check(tmp_path / "table.csv").valid == valid
