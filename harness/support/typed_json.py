@@ -104,7 +104,7 @@ def with_numbers(kind: type, document: Any) -> Any:
         for each in kinds.values():
             if isinstance(value, list) and hasattr(each, "item_type"):
                 return [converted(item, each.item_type) for item in value]
-            if isinstance(value, list) and len(getattr(each, "item_types", ())) == len(value):
+            if isinstance(value, list) and len(getattr(each, "item_types", ())) == len(value) > 0:
                 return list(map(converted, value, each.item_types))
             if isinstance(value, dict) and (hasattr(each, "fields") or hasattr(each, "value_type")):
                 fields = {field.encode_name: field.type for field in getattr(each, "fields", ())}
