@@ -11,6 +11,7 @@ from ...causes import USUAL_STEPS, Cause
 from ...migrations.verdicts import is_told_by_a_row, old_outage_in_brief
 from ...remarks import Alarm, Aside, Caveat
 from ...sanity_checks import with_article
+from ...steps import MORE_LOAD
 from ...store.stored_verdict import word_of
 from ...verdict import missed_in_words, name_of_check
 from ..text import plural
@@ -145,7 +146,9 @@ def _of_unknown(verdict: StoredVerdict, origin: Origin) -> Card:
     ]
     details = rows_of("undecided", [other.source for other in others])
     on_idle_machine = [USUAL_STEPS[Cause.BUSY_MACHINE]] if is_busy_untold else []
-    steps = [] if verdict.error else origin.steps(dict.fromkeys([*on_idle_machine, *first.steps]))
+    # Too few clients may all be waiting for an answer, which looks like an outage.
+    more_load = [MORE_LOAD] * (is_about_service and any(MORE_LOAD in other.steps for other in others))
+    steps = [] if verdict.error else origin.steps(dict.fromkeys([*on_idle_machine, *more_load, *first.steps]))
     return Card("UNKNOWN", headline, rows, steps, details=details)
 
 
