@@ -18,6 +18,7 @@ from splitbrain.campaign.summary import summarise
 from splitbrain.main import main
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
+from splitbrain.report.card.of_campaign import card_of_campaign
 from splitbrain.report.findings import render_findings
 from splitbrain.search.extent import LEAST_RUNS
 from splitbrain.store.findings.catalog import findings_of_store
@@ -201,8 +202,7 @@ def test_a_pass_names_the_workloads_and_faults_of_which_no_run_passed(conclude):
         {"register"},
     )
     assert all(
-        "Not tested: the workloads" in render(as_summary(summary))
-        for render in (render_campaign, render_campaign_page)
+        "pause; workload" in render(as_summary(summary)) for render in (render_campaign, render_campaign_page)
     )
 
 
@@ -316,12 +316,13 @@ def test_every_report_names_the_finding_and_none_runs_what_a_system_said(conclud
 @pytest.mark.costly
 def test_a_campaign_has_the_shape_of_every_verdict_and_verbose_adds_its_tables(conclude):
     summary = conclude(LOST, {**VALID, "faults": tuple(f"fault-{number}" for number in range(20))})
-    verdict, tests, evidence, limits, commands = render_campaign(as_summary(summary), width=100).split("\n\n")
-    assert verdict.startswith("INVALID  1 finding needs attention")
-    assert tests == "  INVALID  raft on sim: 2 runs, 1 failed"
-    assert evidence.startswith(f"Committed entry lost; no effect on clients was found\n    {LOST_ID}")
-    assert "kinds of fault" in limits
-    assert commands.startswith(f"report: {summary['folder']}/report.html\nnext:   splitbrain findings")
+    card = card_of_campaign(as_summary(summary))
+    assert (card.word, card.headline) == ("INVALID", "Committed entry lost; no effect on clients was found.")
+    assert card.texts("INVALID") == ["raft on sim: 2 runs, 1 failed"]
+    assert LOST_ID in card.texts("failure")[0]
+    assert "kinds" in card.texts("faults")[0]
+    assert tuple(card.places[0]) == ("report", f"{summary['folder']}/report.html")
+    assert card.steps[-1].command.startswith("splitbrain findings")
     assert "fault-19 1" in render_campaign(as_summary(summary), width=1000, verbose=True)
     assert render_campaign(as_summary(conclude(VALID)), width=100).count("\n") < 12
 

@@ -64,9 +64,8 @@ def test_the_fixed_system_passes_with_exit_code_0_and_is_told_apart(splitbrain, 
     ended = splitbrain("replay", replay_file, "--without-bug", "ack-before-sync", json_output=False)
     assert ended.code == 0
     assert "VALID" in ended.out
-    assert "trace:  differs from the recorded one" in ended.out
-    assert "recorded with other seeded bugs" in ended.out
-    assert f" splitbrain replay {replay_file} --without-bug ack-before-sync\n" in ended.out
+    assert "differs from the recorded one" in ended.out
+    assert "recorded with other seeded bugs" in " ".join(ended.out.split())
 
 
 @pytest.mark.slow

@@ -140,7 +140,7 @@ def test_the_folder_of_a_real_run_is_a_regression_test(project, monkeypatch):
 def test_a_shrink_that_gained_nothing_writes_no_plan(project):
     run = failing(project, "run", SYSTEM, "--plan", plan(project, KILL))["run"]
     ended = splitbrain("shrink", run, "--runs", 1, folder=project)
-    assert (ended.stdout.startswith("Not reduced"), "plan: " in ended.stdout) == (True, False)
+    assert ("no, still" in ended.stdout, "plan: " in ended.stdout) == (True, False)
     assert not list((project / run).glob("*.plan.json"))
 
 

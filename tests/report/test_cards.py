@@ -21,7 +21,7 @@ from splitbrain.report.card.of_search import card_of_found, card_of_runs
 from splitbrain.report.card.sentences import opening
 from splitbrain.report.card.text import as_text
 from splitbrain.sanity_checks import SANITY_CHECKS
-from splitbrain.steps import MORE_TIME, SETTLE, Step, Then
+from splitbrain.steps import MORE_LOAD, MORE_TIME, SETTLE, Step, Then
 from splitbrain.store.directory import RunDirectory
 from splitbrain.store.stored_verdict import StoredVerdict
 from splitbrain.support.documents import typed
@@ -147,6 +147,12 @@ def test_on_a_busy_machine_the_step_is_to_repeat_it():
     )
     assert card.texts("machine") == ["busy: splitbrain waited for a core"]
     assert card.steps[0] == (USUAL_STEPS[Cause.BUSY_MACHINE].text, "splitbrain replay r")
+
+
+def test_an_outage_of_a_lone_client_is_first_tried_with_more_clients():
+    alone = SanityCheck("operations-overlapped", held=False, observed=0)
+    card = card_of(conclude([PASSED], gates=[LATE, alone], run="r").stored)
+    assert (card.headline.startswith("No write succeeded"), card.steps[0].text) == (True, MORE_LOAD.text)
 
 
 def test_an_interruption_comes_before_all_that_follows_from_it():

@@ -110,4 +110,4 @@ def test_a_valid_run_takes_ten_lines_with_what_it_left_out_and_verbose_adds_more
     told = capsys.readouterr().out
     assert "99th percentile" in told
     kills = json.loads((run / "verdict.json").read_text())["context"]["faults"]
-    assert len(re.findall(r"\d\.\d\d s to +\d\.\d\d s  kill: n1", told)) == len(kills) > 1
+    assert len(re.findall(r"\d\.\d\d s to \d\.\d\d s: [\w-]+: n1", told)) == len(kills) > 1

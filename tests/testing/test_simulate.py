@@ -55,7 +55,7 @@ def test_a_sound_system_passes_and_what_was_done_is_counted(stores):
 @pytest.mark.every_push
 def test_a_broken_promise_fails_with_the_story_and_the_place_of_the_replay_file(failure):
     assert failure.kinds == ("LIN",)
-    assert failure.narrative.partition("What happened")[0] in str(failure)
+    assert failure.narrative.partition("What happened")[0].removeprefix("INVALID") in str(failure)
     assert "loses power" in str(failure)
     assert f"replay: {failure.path}" in str(failure)
     assert "loses power" in failure.narrative

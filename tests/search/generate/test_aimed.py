@@ -104,7 +104,7 @@ def test_a_search_names_the_faults_that_it_could_have_used_and_did_not():
     told = printed(printed(extent.reached(paxos().described)))
     assert {"reorder", "pause"} <= set(told["unused_faults"])
     assert not {"kill", "lossy", "membership"} & set(told["unused_faults"])
-    assert "never reordered" in extent_in_words(told)
+    assert "reorder" in extent_in_words(told).partition("Not tested")[2]
 
 
 def test_the_phases_of_a_protocol_are_learnt_from_its_broadcasts():
