@@ -17,7 +17,7 @@ from splitbrain.checkers.isolation.levels import ASSUMPTIONS
 from splitbrain.checkers.linearizability.methods import METHODS
 from splitbrain.decoding import is_encoding
 from splitbrain.histories.keys import KEYED, Keyed
-from splitbrain.histories.readers.json_lines import whole_number
+from splitbrain.histories.readers.json_objects import whole_number
 from splitbrain.histories.readers.names import MAPPABLE
 from splitbrain.histories.reading import FORMATS, Format
 

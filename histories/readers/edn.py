@@ -32,7 +32,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ..builder import show
 from ..errors import HistoryError, TornHistoryError
 from .edn_values import MalformedError, MapKeys, UnendedError, atom, mapping, tagged, unordered
-from .json_lines import MAX_ENTRY_DEPTH
+from .json_objects import MAX_ENTRY_DEPTH
 from .source import CHUNK_BYTES, Entry, Source
 
 if TYPE_CHECKING:

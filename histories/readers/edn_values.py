@@ -11,7 +11,7 @@ import orjson
 
 from ..builder import show
 from ..keys import KeyedTuple
-from .json_lines import whole_number
+from .json_objects import whole_number
 
 INTEGER = re.compile(r"[+-]?(?:0|[1-9][0-9]*)N?")
 FLOAT = re.compile(r"[+-]?(?:0|[1-9][0-9]*)(?:\.[0-9]*)?(?:[eE][+-]?[0-9]+)?M?")

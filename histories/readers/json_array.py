@@ -13,7 +13,7 @@ from itertools import accumulate, repeat
 from typing import TYPE_CHECKING, cast
 
 from ..errors import HistoryError, TornHistoryError
-from .json_lines import MAX_ENTRY_DEPTH, parse_object, parse_plain
+from .json_objects import MAX_ENTRY_DEPTH, parse_object, parse_plain
 from .source import CHUNK_BYTES, Entry, Records, Source
 
 if TYPE_CHECKING:

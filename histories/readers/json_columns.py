@@ -3,7 +3,7 @@
 The objects of a log have much the same members. So those are learnt from a few, and msgspec parses all into
 structs with just these members. A batch that has a further member teaches it, and is parsed once more.
 
-There are no errors here. For a batch that is malformed, or that `json_lines.py` must look at more closely,
+There are no errors here. For a batch that is malformed, or that `json_objects.py` must look at more closely,
 the result is None. The members of each object get the order in which the log first named them.
 """
 
@@ -24,7 +24,7 @@ from ..coded import Coded, combined
 from ..columns import column
 from ..dialects.opening import MAX_DEPTH, MAX_MEMBERS, Fields, Nested
 from ..dialects.records import Members
-from .json_lines import are_within_limits, parse_plain
+from .json_objects import are_within_limits, parse_plain
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ..errors import Caveat, Doubt, HistoryError, NoHistoryError, OuterFields
 from .json_array import Window, read_element, read_entries
-from .json_lines import MAX_ENTRY_DEPTH, depth
+from .json_objects import MAX_ENTRY_DEPTH, depth
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -19,7 +19,7 @@ from collections.abc import Mapping
 from datetime import UTC, date, datetime, timedelta
 from typing import Any
 
-from .json_lines import whole_number
+from .json_objects import whole_number
 
 _NUMBER = re.compile(r"-?\d+([.,]\d+)?")
 _BELOW_MICROSECONDS = re.compile(r":\d\d[.,]\d{6}(\d{1,3})")

@@ -24,7 +24,7 @@ from ..errors import HistoryError
 from ..history import NEVER, Draft
 from ..tabled import Tabled
 from . import scan_entries as scan
-from .json_lines import parse_object
+from .json_objects import parse_object
 from .names import is_etcd
 from .scan_entries import Entries, Operations, Shapes, Tables
 from .scan_layouts import no_layouts

@@ -16,7 +16,7 @@ from splitbrain.histories.history import NO_TIME
 from splitbrain.histories.integers import Integers
 from splitbrain.histories.readers import pairs, source
 from splitbrain.histories.readers.json_columns import JsonColumns
-from splitbrain.histories.readers.json_lines import parse_object
+from splitbrain.histories.readers.json_objects import parse_object
 from splitbrain.histories.readers.times import comparable
 
 EDGES = [0, -1, 2**53 + 1, 2**63 - 1, 2**63, -(2**62), -(2**62) - 1, -(2**63), -(2**63) + 1, 10**30]

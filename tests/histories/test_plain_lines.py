@@ -12,7 +12,7 @@ import pytest
 
 from splitbrain.histories import HistoryError, Names, read_history
 from splitbrain.histories.builder import HistoryBuilder
-from splitbrain.histories.readers.json_lines import parse_object
+from splitbrain.histories.readers.json_objects import parse_object
 
 BASE = {"index": 0, "time": 5, "process": 0, "type": "invoke", "f": "write", "key": "x", "value": 1}
 FIELDS = {
