@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ..errors import UndecidedError, UsageError, is_disk_refusal
-from ..report.campaign import MAX_FINDINGS, render_campaign, render_campaign_junit
+from ..report.campaign import render_campaign, render_campaign_junit
+from ..report.campaign_words import MAX_FINDINGS
 from ..report.run_page import write_report
 from ..report.web.in_store import write_pages
 from ..runner.signals import interrupts

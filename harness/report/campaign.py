@@ -19,29 +19,25 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from msgspec import UNSET
-from msgspec.structs import replace
-
+from .campaign_words import runs_in_words, what
+from .card.of_campaign import card_of_campaign
 from .card.text import as_text, joined
 from .junit import JunitCase, Suite, render_suites
 from .progress import LiveLine
 from .text import GAP, plural, render_table, terminal_width, wrap
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from .campaign_summary import (
         CampaignSummary,
         CountedTest,
-        DescribedTest,
         Outline,
         RunsUnderFault,
         SummarisedFinding,
     )
     from .card.commands import Typed
 
-MAX_FINDINGS = 10
-"""So many findings are named in a sentence or a list. The others are counted."""
 MINUTE, HOUR = 60, 3600
 _PASSED = ""
 """The outcome of a JUnit case that has passed."""
@@ -86,57 +82,11 @@ def render_campaign(
     colour: bool | None = None,
 ) -> str:
     """Return a campaign's card as text. `verbose` adds its details, and a table of the runs of each test."""
-    from .card.of_campaign import card_of_campaign  # which uses the words of this module
-
     rows = [_table_row(test) for test in [*summary.tests, *summary.canaries]] if verbose else []
     table = [[render_table(rows, list(rows[0]), width=width)]] if rows else []
     return as_text(
         card_of_campaign(summary, asked), width=width, colour=colour, verbose=verbose, appendix=table
     )
-
-
-def with_bounds(test: CountedTest, summary: CampaignSummary) -> CountedTest:
-    """Return a test whose verdict is "missed" if only a bound keeps it from passing."""
-    missed = [bound.told for bound in summary.bounds if bound.state == "missed" and bound.key == test.key]
-    return replace(test, verdict="missed", reason=missed[0]) if missed and test.verdict == "valid" else test
-
-
-def worst_first(tests: Iterable[CountedTest]) -> list[CountedTest]:
-    """Return the tests that are INVALID, then those that are UNKNOWN, and then the others."""
-    return sorted(tests, key=lambda test: (test.verdict != "invalid", test.verdict != "unknown"))
-
-
-def runs_in_words(test: CountedTest) -> str:
-    """Count a test's runs, as in "120 runs, 3 failed for known findings"."""
-    counts = {
-        "failed": test.invalid - test.excused,
-        "failed for known findings": test.excused,
-        "undecided": test.unknown,
-        "could not be made": test.failed,
-    }
-    parts = [
-        plural(test.runs, "run"),
-        *(f"{count:,} {words}" for words, count in counts.items() if count > 0),
-    ]
-    return ", ".join([*parts, *["too few for a pass"] * bool(test.too_few and test.verdict != "invalid")])
-
-
-def about_undone(summary: CampaignSummary) -> str:
-    """Return a sentence that names what a campaign left to the next one, or ""."""
-    told = [undone.told for undone in summary.undone]
-    if len(told) > MAX_FINDINGS:
-        told[MAX_FINDINGS:] = [f"{len(told) - MAX_FINDINGS:,} more"]
-    return f"Left undone, and first in the next campaign: {'; '.join(told)}." if told else ""
-
-
-def rate_of(finding: SummarisedFinding) -> str:
-    """Describe how many of a campaign's runs showed a finding, and since when."""
-    here = finding.in_campaign
-    first = finding.first
-    since = f"since {first.at[:10]}" + (f" (commit {first.revision})" if first.revision else "")
-    when = "for the first time" if here.first else since
-    replay = " and its replay" if finding.nights and finding.nights[-1].showed else ""
-    return f"{here.runs:,} of {plural(here.of, 'run')}{replay}, {when}"
 
 
 def covered(coverage: Sequence[RunsUnderFault]) -> tuple[list[str], list[dict[str, str]]]:
@@ -218,18 +168,6 @@ def _soundness_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
     is_unexplained = summary.valid is False and not any(found.wanting for found in summary.findings)
     outcome = "failure" if is_unexplained else _PASSED
     yield JunitCase("campaign", "no failure without a finding", outcome, summary.reason)
-
-
-def what(test: DescribedTest) -> str:
-    """Describe what a test runs, and whether it is a canary."""
-    faults = test.faults
-    under = "" if faults is None else f" under {', '.join(faults) or 'no faults'}"
-    bugs = f" with {' and '.join(test.bugs)}" if test.bugs else ""
-    workload = f", {test.workload}" if test.workload else ""
-    canary = "canary: " if test.convicted is not UNSET else ""
-    chosen = (*test.settings, *(test.workload_options or ()))
-    settings = f" ({', '.join(chosen)})" if chosen else ""
-    return f"{canary}{test.system}{settings}{bugs} on {test.on}{workload}{under}"
 
 
 def render_dry_run(dry_run: Outline) -> str:

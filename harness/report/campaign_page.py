@@ -15,16 +15,9 @@ from urllib.parse import quote
 from ..store.findings.states import OPEN_STATES
 from ..store.stored_verdict import word_of
 from ..support.documents import Json, typed
-from .campaign import (
-    covered,
-    duration,
-    rate_of,
-    runs_in_words,
-    what,
-    with_bounds,
-    worst_first,
-)
+from .campaign import covered, duration
 from .campaign_summary import CampaignSummary, SummarisedFinding
+from .campaign_words import rate_of, runs_in_words, what, with_bounds, worst_first
 from .card.of_campaign import card_of_campaign
 from .measurements import bounded_figure
 from .pages import render

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ...steps import Then
 from ...store.findings.scope import WITH, WITHOUT
-from ..campaign import about_undone, rate_of, runs_in_words, what, with_bounds, worst_first
+from ..campaign_words import about_undone, rate_of, runs_in_words, what, with_bounds, worst_first
 from ..code_changes import changes_file
 from ..measurements import bounded_figure
 from ..text import plural
@@ -144,8 +144,12 @@ def _details(summary: CampaignSummary) -> Iterator[Row]:
             yield Row("failure", f"{finding.id}: {finding.sentence} Repeat it: {finding.command}")
     for test in summary.tests:
         if test.extent and not test.invalid:
+            by_size = sorted((int(nodes), runs) for nodes, runs in test.extent.nodes.items())
+            sizes = ", ".join(
+                f"{plural(runs, 'run')} with {plural(nodes, 'node')}" for nodes, runs in by_size
+            )
             few = f" It had {test.too_few}." if test.too_few else ""
-            yield Row("search", f"{what(test)}. {extent_in_words(test.extent)}{few}")
+            yield Row("search", f"{what(test)}: {sizes}. {extent_in_words(test.extent)}{few}")
     runs: Counter[str] = Counter()
     for counted in summary.coverage:
         runs[counted.fault] += counted.runs
