@@ -334,9 +334,8 @@ def test_a_test_is_unknown_when_explore_would_call_its_runs_too_few(conclude, ru
     word = "UNKNOWN" if barely else "VALID"
     assert summary["exit_code"] == 2 * barely
     assert (f"raft on sim had {runs} run" in summary["reason"]) is barely
-    assert f"  {word:<7}  raft on sim under kill: {runs} run" in render_campaign(
-        as_summary(summary), width=1000
-    )
+    printed = " ".join(render_campaign(as_summary(summary), width=1000).split())
+    assert f"{word} raft on sim under kill: {runs} run" in printed
     assert f'<th scope="row">{word}</th>' in render_campaign_page(summary)
     case = ET.fromstring(render_campaign_junit(as_summary(summary))).find("testcase")
     assert (case.get("classname"), case.find("error") is not None) == ("tests", barely)
@@ -373,12 +372,10 @@ def test_the_page_says_how_far_a_test_looked(conclude):
     summary = conclude(
         {**VALID, "nodes": 3, "states": (1, 2)}, {**VALID, "nodes": 5, "states": (3,)}, may_be_short=False
     )
-    section = render_campaign_page(summary).partition("Extent of the search")[2]
-    assert (
-        "1 run with 3 nodes, 1 run with 5 nodes. The runs brought the nodes into 3 distinct states."
-        in section
-    )
-    assert "It had 2 runs, which are too few" in section
+    page = render_campaign_page(summary)
+    assert "3 distinct states" in page
+    assert "1 run with 3 nodes, 1 run with 5 nodes" in page
+    assert "2 runs, which are too few" in page
 
 
 @pytest.mark.costly

@@ -176,7 +176,7 @@ def test_the_default_plans_of_real_systems_have_every_basic(system):
             assert not run.resolved.system.leaders or "follower" in words
         scenes = {fault.scene[1] for fault in faults if fault.basic}
         assert "long cut" in scenes
-        assert "restart of all nodes" in scenes or "kill" not in run.resolved.system.tolerates
+        assert "restart of all nodes" in scenes or "kill" not in run.spec.plan.fault_names
 
 
 @pytest.mark.slow

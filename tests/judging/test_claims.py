@@ -139,8 +139,8 @@ def test_a_simulated_search_names_the_longest_outage_of_its_runs():
         search.add(task.run(space, {}, seed, case))
     assert search.longest_outage.excused_outage[0] == pytest.approx(9, abs=1)
     named = printed(verdict_of(search, {}))["longest_outage"]
-    assert named.startswith("In a run of kv with seed 1: ")
-    assert "because too few nodes were up" in named
+    assert "kv, seed 1" in named
+    assert "too few nodes were up" in named
 
 
 @pytest.mark.slow

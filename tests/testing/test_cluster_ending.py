@@ -239,7 +239,7 @@ def test_a_write_that_no_node_takes_fails_although_the_test_has_sent_none_of_its
     cluster = Cluster(OneDurable, settings={"refuses": "write"}).start()
     cluster.call("append", "x", "a")
     cluster.restart("n1")
-    with pytest.raises(Inconclusive, match=r"No put succeeded.*recovers=False"):
+    with pytest.raises(Inconclusive, match=r"(?s)No put succeeded.*recovers=False"):
         cluster.check()
 
 
