@@ -389,8 +389,9 @@ def _verdicts() -> str:
         "## Sanity checks",
         paragraph(
             """Sanity checks show that a run could have found a bug. If one fails, a run that would have been
-            VALID is UNKNOWN. Not every check applies to every run, so their number varies.
-            The faults of a `dense` plan count as one kind, and their triggers need not fire. In a long run,
+            VALID is UNKNOWN. Not every check applies to every run, so their number varies. Faults that
+            overlap freely, as in a search, count as one kind, and their triggers need not fire. In a long
+            run,
             one recovery in a hundred may be late."""
         ),
         table(

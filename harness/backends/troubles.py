@@ -1,4 +1,4 @@
-"""The troubles of the rig, which is all that a real run needs besides the system under test.
+"""The troubles of the test set-up, which is all that a real run needs besides the system under test.
 
 A run records them, and `judging/rules/excuses.py` decides what each may explain. Times are nanoseconds since
 the run began.
@@ -23,7 +23,7 @@ MISSED_BEATS = 6
 
 
 class Trouble(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Something that was wrong with the rig from `start` to `end`. `what` is a clause.
+    """Something that was wrong with the test set-up from `start` to `end`. `what` is a clause.
 
     In an "overload", a machine was too busy. In a "stall", an agent or the client process stood still. In a
     "shortage", the host of some `nodes` had no room left on its real disk, or no memory.

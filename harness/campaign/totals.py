@@ -19,7 +19,7 @@ from ..plugins import registry
 from ..report.campaign_summary import CountedTest
 from ..report.text import plural
 from ..search.extent import too_few
-from ..search.real.essentials import lacking_essentials
+from ..search.real.required import lacking_required
 from ..search.tally import SearchResult
 from ..search.task import Task
 from ..search.verdict import conclude_search
@@ -147,7 +147,7 @@ class TestCounts:
             return too_few(runs)
         untested = self._untested_faults()
         lacking = [f"the fault {listed(untested, 'or')}"] if untested else []
-        if lacking := lacking + self._lacking_essentials():
+        if lacking := lacking + self._lacking_required():
             return f"{plural(runs, 'run')}, and none that passed had {', nor '.join(lacking)}"
         return "" if runs else "no run"
 
@@ -157,14 +157,14 @@ class TestCounts:
         has_had_its_runs = self.test.runs is not None and self.outcomes.total() >= self.test.runs
         return self.test.canary and not (self.outcomes["invalid"] or has_had_its_runs)
 
-    def _lacking_essentials(self) -> list[str]:
+    def _lacking_required(self) -> list[str]:
         """Return what else `explore` would still miss. A run that only a known bug has failed counts too."""
         if not (self.test.is_searched and self.real_runs):
             return []
         counted = ("valid", "invalid") if self.known_runs else ("valid",)
         passed = [run for run in self.real_runs if run.verdict in counted]
         left_out = {fault for run in self.real_runs for fault in run.left_out}
-        return lacking_essentials(space_of(self.test), passed, left_out)
+        return lacking_required(space_of(self.test), passed, left_out)
 
     def _untested_faults(self) -> list[str]:
         """Return the faults of a search on real processes that took effect in no run which passed.

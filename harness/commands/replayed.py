@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ..search.replay.regression import Regression
-    from ..sql.stepper import Script
+    from ..sql.stepper import Transcript
     from ..store.stored_verdict import Repetitions
     from ..verdict import Verdict
 
@@ -77,7 +77,7 @@ class ReplayedRun(Replayed):
 class ReplayedWitness(Replayed):
     """The result for a witness of `splitbrain sql`, with the script of its statements."""
 
-    script: Script
+    script: Transcript
 
 
 class NotFound(Document, frozen=True, kw_only=True):

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from ..sql.stepper import Script
+    from ..sql.stepper import Transcript
     from ..sql.survey import Column, SqlWitness, Survey
     from ..store.directory import RunDirectory
     from ..store.stored_verdict import StoredVerdict
@@ -129,7 +129,7 @@ def _card_of(verdict: Verdict) -> Card:
     return card._replace(rows=[row._replace(label="also") for row in card.rows], steps=())
 
 
-def render_witness_run(verdict: Verdict, script: Script) -> str:
+def render_witness_run(verdict: Verdict, script: Transcript) -> str:
     """Return as text the SQL script of an anomaly that was replayed, followed by the replay's verdict."""
     ending = [card_as_text(_card_of(verdict)), f"run:    {verdict.run}"]
     return joined([[as_text(script)], ending])

@@ -30,7 +30,7 @@ LAST_TRY = SECOND // 2
 
 
 @dataclass(frozen=True, slots=True)
-class Script(Generator):
+class FixedOperations(Generator):
     """A generator of fixed operations by thread. Each begins at its time, or when its thread is free."""
 
     threads: tuple[tuple[ScriptedOperation, ...], ...]
@@ -49,17 +49,19 @@ class Script(Generator):
             if first.at <= context.time:
                 threads = (*self.threads[:thread], operations[1:], *self.threads[thread + 1 :])
                 process = context.processes[thread]
-                return Invocation(first.f, first.key, first.value, process, context.time), Script(threads)
+                return Invocation(first.f, first.key, first.value, process, context.time), FixedOperations(
+                    threads
+                )
             soonest = first.at if soonest is None else min(soonest, first.at)
         return (Pending(soonest), self) if any(self.threads) else (None, self)
 
 
-def script(operations: Iterable[ScriptedOperation], concurrency: int) -> Script:
+def script(operations: Iterable[ScriptedOperation], concurrency: int) -> FixedOperations:
     """Return a generator that replays a fixed list of `operations` on `concurrency` threads."""
     threads: list[list[ScriptedOperation]] = [[] for _ in range(concurrency)]
     for operation in sorted(operations, key=attrgetter("at")):
         threads[operation.thread].append(operation)
-    return Script(tuple(map(tuple, threads)))
+    return FixedOperations(tuple(map(tuple, threads)))
 
 
 class _MadeOnFirstUse(Client):

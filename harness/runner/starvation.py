@@ -59,7 +59,7 @@ class Machine:
         """Sample the machines' load, unless the last sample is very recent."""
 
     def troubles(self) -> tuple[Trouble, ...]:
-        """Return all that has been wrong with the rig so far."""
+        """Return all that has been wrong with the test set-up so far."""
         return ()
 
     def load(self) -> str:

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from ..spec.run_spec import RunSpec
     from ..store.findings.known import Marks
-    from ..store.findings.marks import Controls
+    from ..store.findings.marks import SeedResults
 
 WITHOUT_ITS_FAULTS = "Without the faults of a known finding"
 MAX_CONFIGURATIONS = 3
@@ -50,7 +50,7 @@ def newest_of_each_configuration(runs: Iterable[Mapping[str, Any]]) -> list[str]
     return list(newest.values())
 
 
-def mark_seeds(finding: str, marks: Marks, runs: Sequence[Path]) -> tuple[Controls, ...]:
+def mark_seeds(finding: str, marks: Marks, runs: Sequence[Path]) -> tuple[SeedResults, ...]:
     """Return what the first seeds give today, with the settings of each of a finding's simulated `runs`."""
     marked = []
     for run in runs[:MAX_CONFIGURATIONS]:

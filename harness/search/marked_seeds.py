@@ -34,7 +34,7 @@ from ..simulation.check_case import assess
 from ..simulation.simulate import simulate
 from ..simulation.stored_run import keep_case
 from ..store.findings.configuration import chosen_settings, configuration_of, in_words
-from ..store.findings.marks import Controls
+from ..store.findings.marks import SeedResults
 from .generate.cases import draw
 from .generate.space import Limits, open_space
 
@@ -77,7 +77,7 @@ class MarkedSeeds(NamedTuple):
         return configuration_of(self.space.described, self.space.settings)
 
     @property
-    def stored(self) -> list[Controls]:
+    def stored(self) -> list[SeedResults]:
         """What the cases gave since the finding was last declared known, the earliest first."""
         since = self.marks.mark_of(self.finding).marked_at
         remark = self.marks.remarks.get(self.finding)
@@ -86,7 +86,7 @@ class MarkedSeeds(NamedTuple):
         fitting = (controls for controls in remark.controls if controls.settings == self.settings)
         return [controls for controls in fitting if controls.at.astimezone(dt.UTC) >= since]
 
-    def mark(self, deadline: float = inf) -> Controls:
+    def mark(self, deadline: float = inf) -> SeedResults:
         """Return what the cases give, as a mark keeps it. Raises TimeoutError at the monotonic `deadline`."""
         began = process_time()
         outcomes = ""
@@ -94,18 +94,18 @@ class MarkedSeeds(NamedTuple):
             outcomes += outcome
             if len(outcomes) >= LEAST_SEEDS and process_time() - began > CPU_SECONDS:
                 break
-        return Controls(
+        return SeedResults(
             settings=self.settings, at=dt.datetime.now(dt.UTC), outcomes=outcomes, splitbrain=__version__
         )
 
-    def repeat(self, deadline: float = inf) -> Controls:
+    def repeat(self, deadline: float = inf) -> SeedResults:
         """Do as `mark` does, with as many cases as are `stored`."""
         outcomes = "".join(self._outcomes(len(self.stored[0].outcomes), deadline))
-        return Controls(
+        return SeedResults(
             settings=self.settings, at=dt.datetime.now(dt.UTC), outcomes=outcomes, splitbrain=__version__
         )
 
-    def doubt(self, now: Controls, store: Path) -> str:
+    def doubt(self, now: SeedResults, store: Path) -> str:
         """Return why a second bug is suspected, or "" if none is.
 
         One case that fails only `now` is kept in the store, and the sentence names it.

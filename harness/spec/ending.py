@@ -36,7 +36,7 @@ class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     starved: str = ""
     """An overload that counts for the whole run, as a clause. Releases up to 0.15.0 recorded no other."""
     troubles: tuple[Trouble, ...] = ()
-    """What was wrong with the rig, and when."""
+    """What was wrong with the test set-up, and when."""
     busy: str = ""
     """A description of how this machine was too busy over the whole run, or "".
 

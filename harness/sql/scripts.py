@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .stepper import Line, Script
+    from .stepper import Line, Transcript
 
 COLUMN_WIDTH = 32
 """The width of a connection's column. A statement may be wider, since each line has only one."""
 
 
-def as_text(script: Script) -> str:
+def as_text(script: Transcript) -> str:
     """Return the setup, the columns under the names of their connections, and what was read afterwards."""
     heads = "".join(f"-- {name}".ljust(COLUMN_WIDTH) for name in script.connections).rstrip()
     parts = [

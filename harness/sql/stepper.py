@@ -74,7 +74,7 @@ class Line(Struct, frozen=True, omit_defaults=True):
     comment: str = ""
 
 
-class Script(Struct, frozen=True):
+class Transcript(Struct, frozen=True):
     """The SQL statements of a trial in the order in which they ran, for people to read and to paste."""
 
     setup: tuple[str, ...]
@@ -87,7 +87,7 @@ class Recording(NamedTuple):
     """What a trial did. `entries` are the lines of its history."""
 
     trial: Schedule
-    script: Script
+    script: Transcript
     entries: list[dict[str, Any]]
     deviation: str = ""
     """Why it did not run as planned, as a clause."""
@@ -198,7 +198,7 @@ class _Stepper:
             else:
                 raise next(iter(blocked.values())).connection.stalled()
         afterwards = self._read_finally(observer)
-        script = Script(
+        script = Transcript(
             setup=(
                 *(each.format(table=SHOWN_TABLE) for each in self._database.engine.create),
                 *fill(SHOWN_TABLE),

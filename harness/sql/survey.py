@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from ..verdict import Verdict
     from .database import Database
     from .engines import Engine
-    from .stepper import Recording, Script
+    from .stepper import Recording, Transcript
 
 VERSION = 1
 """The version of the table's format in JSON."""
@@ -55,7 +55,7 @@ POSSIBLE = tuple(
 class SqlWitness(NamedTuple):
     """A stored trial that shows an anomaly. It `is_forbidden` if it breaks the definition of its level."""
 
-    script: Script
+    script: Transcript
     verdict: Verdict
     is_forbidden: bool
 

@@ -21,7 +21,7 @@ from msgspec.structs import replace
 from ..backends.base import CLIENTS
 from ..faults.trials import FIRST_TWO_NODES, NAMES_OTHER_KEY
 from .declared import Declared
-from .grid import Script
+from .grid import TrialOutline
 from .trials.background import REST_SECONDS
 from .trials.labels.shapes import shape_of_result
 
@@ -61,17 +61,17 @@ class Planned(NamedTuple):
     """One planned trial without faults, from which a sweep learns the system's steps."""
 
     purpose: Purpose
-    script: Script
+    script: TrialOutline
 
 
-def on_fresh_keys(calls: Calls, declared: Mapping[str, Declared]) -> list[Script]:
+def on_fresh_keys(calls: Calls, declared: Mapping[str, Declared]) -> list[TrialOutline]:
     """Return a trial for each operation on an unused key: all on the first node, and then on the second.
 
     Each begins with the calls that the adapter declares as the operation's set-up.
     """
     places = [FIRST_TWO_NODES, *[FROM_SECOND_NODE] * calls.has_several_nodes]
     return [
-        Script(name, declared.get(name, Declared()).before, nodes=nodes)
+        TrialOutline(name, declared.get(name, Declared()).before, nodes=nodes)
         for nodes in places
         for name in calls.names
     ]
@@ -84,11 +84,11 @@ def plan_survey(calls: Calls, declared: Mapping[str, Declared], *, is_thorough: 
     planned = [Planned(Purpose.FRESH_KEY, replace(script, listens=True)) for script in fresh]
     if calls.has_fresh_keys:
         planned += [
-            Planned(Purpose.OWN_KEY, Script(name, before[name], listens=True, on_own_key=True))
+            Planned(Purpose.OWN_KEY, TrialOutline(name, before[name], listens=True, on_own_key=True))
             for name in calls.names
         ]
     planned += [
-        Planned(Purpose.PAIR, Script(name, (*before[name], earlier), listens=is_thorough))
+        Planned(Purpose.PAIR, TrialOutline(name, (*before[name], earlier), listens=is_thorough))
         for name in calls.names
         for earlier in calls.on_same_key(name)
     ]
@@ -98,7 +98,10 @@ def plan_survey(calls: Calls, declared: Mapping[str, Declared], *, is_thorough: 
 
 
 def plan_repeats(
-    fresh: Sequence[Script], ways: Iterable[Script], controls: Iterable[Script], survey: TrialLog | None
+    fresh: Sequence[TrialOutline],
+    ways: Iterable[TrialOutline],
+    controls: Iterable[TrialOutline],
+    survey: TrialLog | None,
 ) -> list[Planned]:
     """Return the trials of a sweep's second run without faults, which repeats each operation to be swept.
 
@@ -114,7 +117,7 @@ def plan_repeats(
 
 
 def _framed(
-    fresh: Sequence[Script], planned: list[Planned], rest_before: float, rest_after: float
+    fresh: Sequence[TrialOutline], planned: list[Planned], rest_before: float, rest_after: float
 ) -> list[Planned]:
     """Return the `planned` trials, preceded by one warm-up call of each operation from `fresh`.
 
@@ -137,7 +140,7 @@ def _sequences(calls: Calls, before: Mapping[str, tuple[str, ...]], *, listens: 
         named = dict.fromkeys(earlier for name, _ in sequence for earlier in before[name])
         set_up = tuple(earlier for earlier in named if earlier not in calls.names)
         for place, (name, number) in enumerate(sequence):
-            script = Script(name, samples=(number,), listens=listens)
+            script = TrialOutline(name, samples=(number,), listens=listens)
             script = replace(script, goes_on=True) if place else replace(script, before=set_up)
             yield Planned(Purpose.SEQUENCE, script)
 
@@ -151,7 +154,7 @@ class BaselineCall:
     """
 
     purpose: Purpose
-    script: Script
+    script: TrialOutline
     record: TrialRecord
     rest: Rest
     is_settled: bool = False
@@ -218,16 +221,16 @@ class BaselineCall:
         return self.result, bool(self.writes)
 
     @cached_property
-    def way(self) -> Script:
+    def way(self) -> TrialOutline:
         """The outline of a trial that repeats this call: its operation, and its set-up on a fresh key."""
         script = self.script
         if not self.earlier:
             is_first = self.purpose is Purpose.FIRST
-            return Script(
+            return TrialOutline(
                 self.name, script.before, samples=script.samples, nodes=script.nodes, is_first=is_first
             )
         needed = [call.script for call in self.earlier if call.writes or call.name == self.name]
-        return Script(
+        return TrialOutline(
             self.name,
             (*self.earlier[0].script.before, *(one.operation for one in needed)),
             samples=tuple(sample for one in (*needed, script) for sample in one.samples),

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ..runner.prepare import Prepared
     from ..workloads.base import Workload
-    from .grid import Script
+    from .grid import TrialOutline
 
 SAMPLED = 5_000
 """How many operations a dry run of the workload generates as samples.
@@ -168,7 +168,7 @@ class Calls:
     def takes_value(self, name: str) -> bool:
         return name in self._samples and self._samples[name][0].value is not None
 
-    def trials(self, scripts: Sequence[Script]) -> tuple[Trial, ...]:
+    def trials(self, scripts: Sequence[TrialOutline]) -> tuple[Trial, ...]:
         """Turn the outlines `scripts` into the trials of one run, by filling in keys and values.
 
         Each trial gets a key of its own, unless its outline continues the previous one.
@@ -189,13 +189,13 @@ class Calls:
             trials.append(trial if trials else replace(trial, before=(*self.setup, *trial.before)))
         return tuple(trials)
 
-    def _key_for(self, script: Script, number: int) -> Any:
+    def _key_for(self, script: TrialOutline, number: int) -> Any:
         keys = list({repr(call.key): call.key for call in self._samples[script.operation]}.values())
         key = keys[(number - FIRST_KEY) % len(keys)]
         return _fresh(key, number) if self.has_fresh_keys and not script.on_own_key else key
 
     def _trial(
-        self, script: Script, key: Any, number: int, samples: Mapping[str, Iterator[TrialCall]]
+        self, script: TrialOutline, key: Any, number: int, samples: Mapping[str, Iterator[TrialCall]]
     ) -> Trial:
         written: list[Any] = []
 

@@ -27,15 +27,15 @@ if TYPE_CHECKING:
 
     from ..faults.trials import MessagePoint
     from .baseline import BaselineCall
-    from .grid import Experiment, Script
-    from .scenarios import Scenario
+    from .grid import Experiment, TrialOutline
+    from .scenarios import OperationInState
     from .trials.log import Message, TrialLog, TrialRecord
 
 LATE_RIVAL_SECONDS = 0.5
 NOVELTY = (REQUEST_IS_NEW, REQUEST_NAMES_ID)
 
 
-def credited_reply(script: Script, record: TrialRecord) -> str | None:
+def credited_reply(script: TrialOutline, record: TrialRecord) -> str | None:
     """Return the kind of reply of the message that a trial's fault hit.
 
     Returns None if the fault missed the message that it was meant for, so that the trial doesn't count.
@@ -55,12 +55,12 @@ def credited_reply(script: Script, record: TrialRecord) -> str | None:
     return reply_of(message) if reply_of(message) in expected.replies and has_its_effect else None
 
 
-def aims_by_novelty(script: Script) -> bool:
+def aims_by_novelty(script: TrialOutline) -> bool:
     """Return whether a trial's fault recognises its message only by values that no earlier request had."""
     return any(fault.at.only in NOVELTY for fault in script.faults)
 
 
-def may_have_struck_a_timer(script: Script, record: TrialRecord, log: TrialLog) -> bool:
+def may_have_struck_a_timer(script: TrialOutline, record: TrialRecord, log: TrialLog) -> bool:
     """Return whether a trial's fault may have hit a periodic task's request instead of the operation's.
 
     That can happen if the fault recognises its message by new values, and the cluster was not yet heard to
@@ -72,7 +72,7 @@ def may_have_struck_a_timer(script: Script, record: TrialRecord, log: TrialLog) 
     return point.only in NOVELTY and (point.asked, point.label) not in heard
 
 
-def needs_second_try(script: Script, record: TrialRecord, earlier: Sequence[TrialRecord]) -> bool:
+def needs_second_try(script: TrialOutline, record: TrialRecord, earlier: Sequence[TrialRecord]) -> bool:
     """Return whether a trial that passed has to be repeated before its pass counts.
 
     That is so if the pass may be due to lucky timing, or to the `earlier` trials on the same cluster, which
@@ -100,7 +100,7 @@ class Races:
     It learns that from the calls without faults, and from the `scenarios` that were made of them.
     """
 
-    def __init__(self, made: Sequence[BaselineCall] = (), scenarios: Sequence[Scenario] = ()) -> None:
+    def __init__(self, made: Sequence[BaselineCall] = (), scenarios: Sequence[OperationInState] = ()) -> None:
         self._may_fail = {
             call.name for call in made if call.record.outcome != "ok" and call.script.nodes == FIRST_TWO_NODES
         }

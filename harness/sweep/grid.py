@@ -48,7 +48,7 @@ class Expected(Struct, frozen=True):
     """Whether the request was always sent and answered while the operation ran."""
 
 
-class Script(Struct, frozen=True, tag="messages"):
+class TrialOutline(Struct, frozen=True, tag="messages"):
     """The outline of a sweep's trial, which has only the names of its operations.
 
     They get their key and values when a run is planned.
@@ -129,7 +129,7 @@ class Experiment(Struct, kw_only=True, eq=False):
     step: str
     fault: str
     rival: str | None = None
-    how: Script | Crash
+    how: TrialOutline | Crash
     tier: int = 1
     is_promising: bool = False
     """Whether it is of a kind that shows most bugs. Those are tried first within their tier."""

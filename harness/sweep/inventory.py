@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from .baseline import BaselineCall
     from .grid import Experiment
-    from .scenarios import Scenario
+    from .scenarios import OperationInState
     from .trials.log import Message, TrialLog, TrialRecord
 
 
@@ -108,7 +108,7 @@ class Inventory:
         self,
         logs: Sequence[TrialLog] = (),
         made: Sequence[BaselineCall] = (),
-        scenarios: Sequence[Scenario] = (),
+        scenarios: Sequence[OperationInState] = (),
         operations: Collection[str] = (),
     ) -> None:
         self.has_stray_writes = False

@@ -38,7 +38,7 @@ from ..servers.adapter import Servers
 from ..servers.roles import roles_of
 from .aims import ScenarioStep, aims_at, expected_of, numbered
 from .baseline import FROM_SECOND_NODE
-from .grid import Experiment, Script
+from .grid import Experiment, TrialOutline
 from .trials.idle import unasked_roles
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 
     from ..runner.prepare import Prepared
     from .rest import Rest
-    from .scenarios import Scenario
+    from .scenarios import OperationInState
     from .survey import Survey
     from .trials.log import Message, TrialRecord
 
@@ -105,7 +105,9 @@ class MessageFaults:
         self._longest_learned_lease = max(LONGEST_LEARNED_LEASE_SECONDS, skippable)
         self._mortal = {name for name, role in roles_of(system).items() if "kill" in (role.tolerates or ())}
 
-    def at_steps(self, scenario: Scenario, survey: Survey, second_node: int | None) -> Iterator[Experiment]:
+    def at_steps(
+        self, scenario: OperationInState, survey: Survey, second_node: int | None
+    ) -> Iterator[Experiment]:
         """Yield an experiment for each fault at each message of an operation, with each competing operation.
 
         `second_node` is where further races are run, or None if there is only one node.
@@ -140,7 +142,7 @@ class MessageFaults:
             impossible.append(trials.KILL)
         return [name for name in self.names if name not in impossible]
 
-    def _lease_of(self, scenario: Scenario) -> float:
+    def _lease_of(self, scenario: OperationInState) -> float:
         if self._lease is not None:
             return self._lease
         if scenario.lease <= self._longest_learned_lease:
@@ -171,7 +173,7 @@ class MessageFaults:
                     yield Experiment(group=group, step=str(point), fault=name, how=how, tier=Tier.SLOW)
 
 
-def second_node_of(scenario: Scenario, scenarios: Sequence[Scenario]) -> int:
+def second_node_of(scenario: OperationInState, scenarios: Sequence[OperationInState]) -> int:
     """Return the index of the node on which an operation's additional races are run.
 
     That is the second node. But if the second node sends other requests for this operation, or the scenario
@@ -187,7 +189,9 @@ def second_node_of(scenario: Scenario, scenarios: Sequence[Scenario]) -> int:
     return way.nodes[0] if differs or way.is_first else 1
 
 
-def _experiment(scenario: Scenario, row: str, step: ScenarioStep, script: Script, tier: Tier) -> Experiment:
+def _experiment(
+    scenario: OperationInState, row: str, step: ScenarioStep, script: TrialOutline, tier: Tier
+) -> Experiment:
     return Experiment(
         group=scenario.title,
         step=row,
@@ -199,7 +203,7 @@ def _experiment(scenario: Scenario, row: str, step: ScenarioStep, script: Script
     )
 
 
-def _with_rivals(script: Script, survey: Survey) -> Iterator[tuple[Tier, Script]]:
+def _with_rivals(script: TrialOutline, survey: Survey) -> Iterator[tuple[Tier, TrialOutline]]:
     name = script.operation
     fault = script.faults[0].fault
     if fault not in HOLDS:
@@ -214,7 +218,7 @@ def _with_rivals(script: Script, survey: Survey) -> Iterator[tuple[Tier, Script]
                 yield Tier.OTHERS, replace(script, rival=rival)
 
 
-def _further_races(script: Script, survey: Survey, second_node: int | None) -> Iterator[Script]:
+def _further_races(script: TrialOutline, survey: Survey, second_node: int | None) -> Iterator[TrialOutline]:
     """Yield variants of a trial with less obvious competing operations.
 
     These are operations that seem unrelated, operations on another key, and operations on the same node. A
@@ -259,6 +263,6 @@ def _recovery_steps(
     return [(point, message) for point, message in new if message.names_key or message.asker in helpers]
 
 
-def script_of(experiment: Experiment) -> Script:
-    assert isinstance(experiment.how, Script)
+def script_of(experiment: Experiment) -> TrialOutline:
+    assert isinstance(experiment.how, TrialOutline)
     return experiment.how

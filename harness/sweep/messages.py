@@ -43,7 +43,7 @@ from .inventory import OF_OPERATIONS, Entry, Inventory, Status
 from .message_faults import TIERS, MessageFaults, script_of, second_node_of
 from .pace import Pace
 from .rest import Rest, surely_at_rest
-from .scenarios import Scenario, scenarios_of
+from .scenarios import OperationInState, scenarios_of
 from .steps import Observed, Steps, counted
 from .survey import Survey
 from .trials.background import REST_SECONDS
@@ -57,7 +57,7 @@ if TYPE_CHECKING:
     from ..runner.prepare import Prepared
     from ..store.directory import RunDirectory
     from ..store.stored_verdict import StoredVerdict
-    from .grid import Experiment, Script
+    from .grid import Experiment, TrialOutline
     from .trials.log import TrialRecord
 
 LOAD_SECONDS = 3.0
@@ -137,7 +137,7 @@ class MessageSteps(Steps):
         log = self._surveyed[1] if self._surveyed else None
         self._planned = plan_repeats(on_fresh_keys(self._calls, self._declared), ways, controls, log)
 
-    def _controls(self, script: Script) -> Iterator[Script]:
+    def _controls(self, script: TrialOutline) -> Iterator[TrialOutline]:
         """Yield the variants of a trial that are run without its fault, to show that they pass by themselves.
 
         There is one for each competing operation. A trial with no competing operation and no later calls is
@@ -231,7 +231,7 @@ class MessageSteps(Steps):
             )
         return experiments
 
-    def _doubts_on(self, scenarios: Sequence[Scenario]) -> Iterator[str]:
+    def _doubts_on(self, scenarios: Sequence[OperationInState]) -> Iterator[str]:
         """Yield a sentence for each operation that was not seen to do its work."""
         for name in self._calls.names:
             if not any(scenario.steps for scenario in scenarios if scenario.way.operation == name):
@@ -250,13 +250,13 @@ class MessageSteps(Steps):
 
     # Trying
 
-    def _scripts(self, experiments: Sequence[Experiment]) -> list[tuple[Script, Experiment | None]]:
+    def _scripts(self, experiments: Sequence[Experiment]) -> list[tuple[TrialOutline, Experiment | None]]:
         """Return the outlines of one run's trials, each with its experiment, or with None for a warm-up.
 
         Each combination of an operation and its set-up first runs once without its fault, to open
         connections.
         """
-        scripts: list[tuple[Script, Experiment | None]] = []
+        scripts: list[tuple[TrialOutline, Experiment | None]] = []
         warm = set()
         for experiment in experiments:
             script = script_of(experiment)
@@ -344,7 +344,7 @@ class MessageSteps(Steps):
             )
         return observed
 
-    def _struck_worker(self, script: Script, record: TrialRecord) -> str | None:
+    def _struck_worker(self, script: TrialOutline, record: TrialRecord) -> str | None:
         """Return the worker whose write a trial's fault hit, if another worker could have had that job.
 
         Otherwise, or if the trial has several faults, return None.

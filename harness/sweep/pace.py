@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
     from ..faults.trials import Trial
     from .baseline import BaselineCall
-    from .grid import Script
-    from .scenarios import Scenario
+    from .grid import TrialOutline
+    from .scenarios import OperationInState
 
 SECOND_TRY_SECONDS = 0.5
 """A second try allows for an operation that is this much slower than it has ever been."""
@@ -30,7 +30,11 @@ class Pace:
     """How long each operation took without faults, and which operations leave work to the background."""
 
     def __init__(
-        self, made: Sequence[BaselineCall] = (), scenarios: Sequence[Scenario] = (), *, has_jobs: bool = False
+        self,
+        made: Sequence[BaselineCall] = (),
+        scenarios: Sequence[OperationInState] = (),
+        *,
+        has_jobs: bool = False,
     ) -> None:
         self._warm: dict[str, float] = defaultdict(float)
         self._cold: dict[str, float] = defaultdict(float)
@@ -69,7 +73,7 @@ class Pace:
         settles = listens and (self._has_to_settle or bool(trial.before))
         return replace(trial, takes=round(seconds, 3), listens=listens, settles=settles)
 
-    def seconds_of(self, script: Script) -> float:
+    def seconds_of(self, script: TrialOutline) -> float:
         """Return about how long a trial takes."""
         per_key = (*script.before, *script.reads, *script.then, *script.reads)
         names = (script.operation, script.rival or "", *per_key * (1 + script.has_two_keys))

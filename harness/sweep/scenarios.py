@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from .baseline import BaselineCall
-    from .grid import Script
+    from .grid import TrialOutline
     from .survey import Way
 
 MOST_CALLS_LISTED = 2
@@ -28,13 +28,13 @@ MOST_CALLS_LISTED = 2
 
 
 @dataclass(eq=False)
-class Scenario:
+class OperationInState:
     """An operation in one starting state, with the messages at which a sweep injects faults.
 
     `calls` are the calls without faults from which those messages were learned.
     """
 
-    way: Script
+    way: TrialOutline
     calls: Sequence[BaselineCall]
     steps: list[ScenarioStep]
     is_at_limit: bool = False
@@ -88,17 +88,17 @@ class Scenario:
             yield name if counts[name] == 1 else f"{name} #{counts[name]}", step
 
 
-def scenarios_of(ways: Sequence[Way], made: Sequence[BaselineCall]) -> list[Scenario]:
-    """Return a `Scenario` for each operation and starting state in `ways`, those that write first.
+def scenarios_of(ways: Sequence[Way], made: Sequence[BaselineCall]) -> list[OperationInState]:
+    """Return an `OperationInState` for each operation and starting state in `ways`, those that write first.
 
     `made` are the calls of both runs without faults, from which each scenario's messages are learned.
     """
     repeats = [call for call in made if call.purpose is Purpose.REPEAT]
-    scenarios: list[Scenario] = []
+    scenarios: list[OperationInState] = []
     for place, (way, limit) in enumerate(ways):
         calls = repeats[place * REPEATS : (place + 1) * REPEATS]
         is_at_limit = limit is not None and all(call.result == limit.result for call in calls)
-        scenario = Scenario(way, calls, steps_of(calls), is_at_limit)
+        scenario = OperationInState(way, calls, steps_of(calls), is_at_limit)
         if is_at_limit or not any(_are_alike(scenario, other) for other in scenarios):
             scenarios.append(scenario)
     for call in sorted(made, key=lambda call: (call.purpose is Purpose.FIRST, len(call.way.before))):
@@ -115,7 +115,7 @@ def scenarios_of(ways: Sequence[Way], made: Sequence[BaselineCall]) -> list[Scen
     return scenarios
 
 
-def _are_alike(one: Scenario, other: Scenario) -> bool:
+def _are_alike(one: OperationInState, other: OperationInState) -> bool:
     return (one.way.operation, one.calls[0].result, one.steps) == (
         other.way.operation,
         other.calls[0].result,
@@ -123,7 +123,7 @@ def _are_alike(one: Scenario, other: Scenario) -> bool:
     )
 
 
-def _add_rare_steps(call: BaselineCall, scenarios: list[Scenario]) -> None:
+def _add_rare_steps(call: BaselineCall, scenarios: list[OperationInState]) -> None:
     """Add a call's messages as targets for faults, if it sent a write that the operation's usual calls lack.
 
     They are added to the scenario for the state in which the call began, which is created if necessary.
@@ -138,7 +138,7 @@ def _add_rare_steps(call: BaselineCall, scenarios: list[Scenario]) -> None:
         return
     scenario = next((scenario for scenario in own if _state(scenario.way) == _state(call.way)), None)
     if scenario is None:
-        scenarios.append(scenario := Scenario(call.way, [call], []))
+        scenarios.append(scenario := OperationInState(call.way, [call], []))
     usual = own[0].steps if call.purpose is Purpose.FIRST else scenario.steps
     known = {step.kind for step in usual}
     keyed = {one.kind for one in call.messages if one.names_key}
@@ -149,7 +149,7 @@ def _add_rare_steps(call: BaselineCall, scenarios: list[Scenario]) -> None:
     ]
 
 
-def _mark_occasional(scenario: Scenario, made: Sequence[BaselineCall]) -> None:
+def _mark_occasional(scenario: OperationInState, made: Sequence[BaselineCall]) -> None:
     if scenario.way.is_first:
         return
     alike = (call for call in made if _state(call.way)[:2] == _state(scenario.way)[:2])
@@ -160,11 +160,11 @@ def _mark_occasional(scenario: Scenario, made: Sequence[BaselineCall]) -> None:
     ]
 
 
-def _state(way: Script) -> tuple[object, ...]:
+def _state(way: TrialOutline) -> tuple[object, ...]:
     return way.operation, way.before, way.nodes, way.is_first
 
 
-def _repeated(scenario: Scenario, earlier: Sequence[Scenario]) -> list[ScenarioStep]:
+def _repeated(scenario: OperationInState, earlier: Sequence[OperationInState]) -> list[ScenarioStep]:
     """Return the steps of a scenario that an earlier scenario of the same operation already covers.
 
     No step counts as covered if the scenario is the last call to succeed before a limit, such as taking the
@@ -179,7 +179,7 @@ def _repeated(scenario: Scenario, earlier: Sequence[Scenario]) -> list[ScenarioS
     return [step for step in scenario.steps if step.kind in known]
 
 
-def _title(way: Script) -> str:
+def _title(way: TrialOutline) -> str:
     title = way.operation
     before = []
     for name, calls in groupby(way.before):

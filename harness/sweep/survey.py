@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from .baseline import BaselineCall
     from .calls import Calls
     from .declared import Declared
-    from .grid import Script
+    from .grid import TrialOutline
 
 
 class Way(NamedTuple):
@@ -49,7 +49,7 @@ class Way(NamedTuple):
     that call as it was seen without faults.
     """
 
-    script: Script
+    script: TrialOutline
     limit: BaselineCall | None = None
 
 
@@ -95,7 +95,7 @@ class Survey:
         """Return each operation with each starting state in which it is to be swept, an unused key first."""
         if not self._made:
             return [Way(script) for script in on_fresh_keys(self._calls, self._declared)]
-        ways: dict[Script, Way] = {}
+        ways: dict[TrialOutline, Way] = {}
         for name in self._calls.names:
             own = self._on_fresh_keys[name]
             by_behaviour: dict[Hashable, BaselineCall] = {}
@@ -106,7 +106,7 @@ class Survey:
             ways |= {self._state(call): Way(call.way) for call in (*by_behaviour.values(), longest)}
         return list((ways | {self._state(call): Way(call.way, call) for call in self._at_limits()}).values())
 
-    def _state(self, call: BaselineCall) -> Script:
+    def _state(self, call: BaselineCall) -> TrialOutline:
         """Return what identifies the state in which a call began.
 
         That is the names of the earlier calls. If any of the calls takes a value, it also includes which of
@@ -220,7 +220,7 @@ class Survey:
             if self._calls.has_several_keys(rival) and self.are_related(name, rival)
         )
 
-    def with_aftermath(self, way: Script) -> Script:
+    def with_aftermath(self, way: TrialOutline) -> TrialOutline:
         """Add to a trial's outline the calls that run afterwards, to reveal the state that it has left."""
         name = way.operation
         if name in self._declared:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ..contract import Json
 
 
-class Control:
+class CommandChannel:
     """Reads commands and buffers reports, which are written once per turn."""
 
     def __init__(self, commands: int, reports: int, log: Callable[[str], None]) -> None:

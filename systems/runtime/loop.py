@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from .config import Config
-    from .control import Control
+    from .control import CommandChannel
 
 DRAIN_SECONDS = 0.25
 """Seconds that a triggered node gives slow readers to take the messages that precede its stop."""
@@ -41,7 +41,7 @@ class Runtime:
         self,
         node: BaseNode,
         config: Config,
-        control: Control,
+        control: CommandChannel,
         log: Callable[[str], None],
     ) -> None:
         """Recover the log and listen; the node is started by `run`.

@@ -21,7 +21,7 @@ from ..crash import describe_crash
 from ..external import ExternalError
 from ..program_protocol import ProgramError
 from .config import ConfigError, build_node, read_config
-from .control import Control
+from .control import CommandChannel
 from .log import DiskError
 from .loop import Runtime
 
@@ -49,7 +49,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, _ended)
     signal.signal(signal.SIGINT, _ended)
     journal = NodeLog()
-    control = Control(os.dup(0), os.dup(1), journal)
+    control = CommandChannel(os.dup(0), os.dup(1), journal)
     os.dup2(2, 1)  # a node's prints go to its log, never to the control channel
     sys.stdout = sys.stderr
     try:
@@ -77,7 +77,7 @@ def _say(write: Callable[[Any], None], what: object) -> None:
         write(what)
 
 
-def _prepare(control: Control, journal: NodeLog) -> Runtime:
+def _prepare(control: CommandChannel, journal: NodeLog) -> Runtime:
     if stat.S_ISREG(os.fstat(control.commands).st_mode):
         raise ConfigError("Standard input is a file; a node reads its commands from a pipe or a terminal.")
     config = read_config(control.first_line())

@@ -23,7 +23,7 @@ for number in range(10**9):
     position = journal.append({"process": number, "type": "invoke", "f": "write", "value": value})
     print(position, flush=True)
 """
-CROWDED = """
+WITH_MANY_CLIENTS = """
 import resource, signal, sys
 from splitbrain.histories import Journal, JournalError
 signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
@@ -94,7 +94,11 @@ def test_sigkill_loses_no_acknowledged_line(tmp_path, patience):
 def test_a_full_disk_is_a_sentence_and_leaves_a_well_formed_history(tmp_path):
     path = tmp_path / "history.jsonl"
     done = subprocess.run(
-        [sys.executable, "-c", CROWDED, str(path)], capture_output=True, text=True, check=True, timeout=30
+        [sys.executable, "-c", WITH_MANY_CLIENTS, str(path)],
+        capture_output=True,
+        text=True,
+        check=True,
+        timeout=30,
     )
     first, second = done.stdout.splitlines()
     acknowledged, sentence = first.split(" ", 1)

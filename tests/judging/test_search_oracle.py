@@ -13,9 +13,9 @@ from splitbrain.commands.explore_real import budget_of
 from splitbrain.faults.kinds.partition import Partition
 from splitbrain.report.card.of_real_search import card_of_real_search
 from splitbrain.search.real.budget import Budget
-from splitbrain.search.real.essentials import NO_VARIATIONS
 from splitbrain.search.real.follow_up import PlannedRun
 from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.required import NO_VARIATIONS
 from splitbrain.search.real.results import RealVerdict
 from splitbrain.search.real.runs import Capacity
 from splitbrain.support.documents import typed
@@ -111,9 +111,11 @@ def test_a_first_run_that_outlasts_the_limit_is_finished(space, monkeypatch):
     assert (verdict["runs"], verdict["cut_off"]) == (1, 0)
 
 
-@pytest.mark.parametrize("has_crowds", [False, True])
-def test_only_the_first_two_runs_and_the_crowd_are_checked_as_they_go(space, monkeypatch, has_crowds):
-    if has_crowds:
+@pytest.mark.parametrize("has_many_clients_case", [False, True])
+def test_only_the_first_two_runs_and_the_crowd_are_checked_as_they_go(
+    space, monkeypatch, has_many_clients_case
+):
+    if has_many_clients_case:
         faults = {**space.faults, Partition.name: Partition()}
         space = replace(space, faults=faults, has_named_faults=False)
     start = PlannedRun.start
@@ -125,7 +127,7 @@ def test_only_the_first_two_runs_and_the_crowd_are_checked_as_they_go(space, mon
 
     monkeypatch.setattr(PlannedRun, "start", spy)
     searched(space, World(budget=Budget(runs=4, jobs=2)))
-    assert fail_fast == [True, True, has_crowds, False]
+    assert fail_fast == [True, True, has_many_clients_case, False]
 
 
 def test_an_outage_under_a_short_fault_is_proved_under_a_longer_one(space):

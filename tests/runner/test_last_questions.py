@@ -11,7 +11,7 @@ from splitbrain.generators import Completion
 from splitbrain.generators.dry_run import simulate
 from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.waiting import bounds_of
-from splitbrain.runner.read_back import Scripts
+from splitbrain.runner.read_back import Conversations
 from splitbrain.spec.ending import Unanswered
 from splitbrain.workloads.queues import FifoQueue, QueueWorkload
 from tests.judging.stories import asked, ending, facts, ns
@@ -42,7 +42,7 @@ def test_a_script_ignores_the_end_of_an_operation_that_it_did_not_send():
         if thread == 0:
             yield {"f": "read", "key": "x"}, 0
 
-    scripts = Scripts(script, 2)
+    scripts = Conversations(script, 2)
     context = gen.Context.start(2)
     for thread in range(2):
         scripts.update(context, Completion(context.only(1 << thread).invocation("write"), "info", None, 0))

@@ -13,7 +13,7 @@ from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan
 from splitbrain.search.real.progress import Progress
 from splitbrain.store.findings.fingerprint import Fingerprint
-from splitbrain.sweep.grid import Experiment, Grid, Result, Script, resumed
+from splitbrain.sweep.grid import Experiment, Grid, Result, TrialOutline, resumed
 from splitbrain.sweep.steps import Observed, Steps
 from splitbrain.sweep.sweep import MAX_MISSES, MAX_TRIES_FOR_ANOTHER_WORKER, Sweep
 from splitbrain.sweep.verdict import verdict_of_sweep
@@ -98,7 +98,8 @@ class Unsaved(Grid):
 
 def grid_of(effects, kind=Unsaved):
     experiments = [
-        Experiment(group="f", step=str(n), fault=effect, how=Script("f")) for n, effect in enumerate(effects)
+        Experiment(group="f", step=str(n), fault=effect, how=TrialOutline("f"))
+        for n, effect in enumerate(effects)
     ]
     return kind(digest="code", experiments=experiments, splitbrain=__version__)
 
@@ -175,7 +176,7 @@ def test_a_step_of_recovery_that_came_by_chance_is_tried_after_another_fault():
     def second(first):
         if first.group != "f":
             return []
-        return [Experiment(group=f"after {first.step}", step="redo", fault="harmless", how=Script("f"))]
+        return [Experiment(group=f"after {first.step}", step="redo", fault="harmless", how=TrialOutline("f"))]
 
     verdict = swept(grid_of(["harmless"] * 3), kind=Recovering)
     assert (verdict["valid"], [row["group"] for row in verdict["grid"][3:]]) == (True, ["after 1"])

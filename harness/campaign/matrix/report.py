@@ -20,7 +20,7 @@ from ...report.verdict import legend
 
 if TYPE_CHECKING:
     from ...simulation.rule_coverage import RuleCoverage
-    from .results import BugRow, Cell, Column, Control, Matrix
+    from .results import BugRow, Cell, Column, Matrix, SearchWithoutBug
 
 RETRY_SECONDS = 600
 """The search time that is suggested for a bug that survived."""
@@ -127,7 +127,7 @@ def control_of(cell: Cell) -> str:
     return "error" if control.trouble else "-"
 
 
-def tell_control(control: Control) -> str:
+def tell_control(control: SearchWithoutBug) -> str:
     """Describe the violation or error of a system without a seeded bug."""
     under = f" under the plan of {control.plan_of}" if control.plan_of else ""
     told = control.trouble or f"{', '.join(control.kinds)}: {control.summary}"

@@ -66,7 +66,7 @@ class BugRow(Document, frozen=True, kw_only=True):
     cells: tuple[Cell, ...]
 
 
-class Control(Column, frozen=True, kw_only=True):
+class SearchWithoutBug(Column, frozen=True, kw_only=True):
     """A search of a system without a seeded bug."""
 
     system: str
@@ -90,5 +90,5 @@ class Matrix(ManyRuns, frozen=True, kw_only=True):
 
     columns: tuple[Column, ...]
     bugs: tuple[BugRow, ...]
-    controls: tuple[Control, ...]
+    controls: tuple[SearchWithoutBug, ...]
     coverage: dict[str, RuleCoverage]

@@ -22,7 +22,7 @@ from ...plugins import registry
 from ...simulation.rule_coverage import RuleCoverage
 from ...support.documents import typed
 from ...verdict import Cause
-from .results import BugRow, Cell, Control, ControlResult, Matrix
+from .results import BugRow, Cell, ControlResult, Matrix, SearchWithoutBug
 from .results import Column as ShownColumn
 
 if TYPE_CHECKING:
@@ -61,7 +61,9 @@ def summarise(
     )
 
 
-def _conclude(rows: Sequence[BugRow], controls: Sequence[Control], runs: int, *, cut_short: bool) -> Summary:
+def _conclude(
+    rows: Sequence[BugRow], controls: Sequence[SearchWithoutBug], runs: int, *, cut_short: bool
+) -> Summary:
     """Return the overall verdict of `bugs --matrix`, given its rows and its searches without a seeded bug.
 
     The verdict is INVALID if one of those `controls` violated a property that its system claims. It is
@@ -176,10 +178,10 @@ def _hardness(row: BugRow) -> tuple[Any, ...]:
     )
 
 
-def _control(found: BugSearchResult) -> Control:
+def _control(found: BugSearchResult) -> SearchWithoutBug:
     search = found.search
     system = registry.find("systems", search.system).value
-    return Control(
+    return SearchWithoutBug(
         system=search.system,
         on=search.on,
         faults=search.faults,

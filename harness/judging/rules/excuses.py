@@ -256,7 +256,7 @@ def excuse_for_errors(facts: Facts, refusals: Sequence[Attempt]) -> Excuse | Non
 
 
 def excuse_of_the_rig(facts: Facts, grounds: Silence | Exit) -> Excuse | None:
-    """Return an excuse if a trouble of the rig may have caused a silence or an exit, and otherwise None.
+    """Return an excuse if a trouble of the test set-up may have caused a silence or an exit, or None.
 
     A wrong answer has no such excuse. Otherwise the trouble must overlap the silence, or the process's life:
 

@@ -8,8 +8,8 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.capabilities import OWN_CLIENT, can
 from ...generators import Answer, Context, Event, Generator, Invocation, Liftable, lift
-from .debts import LEFT_TO_CHANCE, Debts
 from .lost_requests import LostRequests
+from .owed import LEFT_TO_CHANCE, OwedOperations
 from .timeouts import Timeouts
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ class Examiner(Generator):
         self._timeouts = Timeouts(spec, resolved, recorder.attempts)
         self._lost_requests = LostRequests(spec, resolved, recorder)
         nodes = min(spec.concurrency, len(resolved.served(spec)))
-        self._debts = Debts(kinds, nodes, min(LEFT_TO_CHANCE, round(system.recovery * SECOND) // 4))
+        self._owed = OwedOperations(kinds, nodes, min(LEFT_TO_CHANCE, round(system.recovery * SECOND) // 4))
         has_a_choice = len(kinds) > 1 and spec.operations is None and not spec.plan.trials
         # Many overlapping faults are judged only as a whole, and a brief run looks only into what has failed.
         self._follows_faults = has_a_choice and not (spec.brief or spec.plan.dense)
@@ -65,28 +65,28 @@ class Examiner(Generator):
         status = self._status()
         if self._follows_faults and status.last_change != self._changed:
             self._changed = status.last_change
-            self._debts.owe_everything(self._changed or 0)
+            self._owed.owe_everything(self._changed or 0)
         wanted = None
         node = 0
-        if context.free and self._debts and not self._has_just_asked:
-            node = context.free_thread() % self._debts.nodes
-            wanted = self._debts.due(node, context.time, is_calm=status.settled)
+        if context.free and self._owed and not self._has_just_asked:
+            node = context.free_thread() % self._owed.nodes
+            wanted = self._owed.due(node, context.time, is_calm=status.settled)
         answer, self._inner = self._inner.op(context._replace(wanted=wanted) if wanted else context)
         if isinstance(answer, Invocation):
             self._has_just_asked = wanted is not None
             if wanted is not None:
-                self._debts.note_asked(node, wanted, context.time)
+                self._owed.note_asked(node, wanted, context.time)
         return answer, self
 
     def update(self, context: Context, event: Event) -> Generator:
         self._inner = self._inner.update(context, event)
-        node = context.thread_of(event.process) % self._debts.nodes
+        node = context.thread_of(event.process) % self._owed.nodes
         if isinstance(event, Invocation):
-            self._debts.note_sent(node, event.f, event.time)
+            self._owed.note_sent(node, event.f, event.time)
         elif event.type == "ok":
-            self._debts.note_success(node, event)
+            self._owed.note_success(node, event)
         else:
-            self._debts.note_failure(event)
+            self._owed.note_failure(event)
         return self
 
     def watching(self, watch: Watcher) -> Watcher:

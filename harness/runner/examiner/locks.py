@@ -16,14 +16,14 @@ from ...generators import on_threads, phases
 from ...judging.rules.timeline import must_serve
 from ...spec.ending import Unanswered
 from ...workloads.locks import LockWorkload, has_acquired
-from ..read_back import RETRY, Scripts
+from ..read_back import RETRY, Conversations
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...generators import Liftable
     from ..ongoing_run import OngoingRun
-    from ..read_back import Script
+    from ..read_back import Conversation
 
 
 def _goes_on(run: OngoingRun) -> bool:
@@ -50,7 +50,7 @@ def ask_for_every_lock(run: OngoingRun, send: Callable[[Liftable], None]) -> Non
     end = max(began, run.facts().horizon) + round(workload.delivery_seconds * SECOND)
     owed = sorted(workload.ledger.locks)
 
-    def script(thread: int) -> Script[None]:
+    def script(thread: int) -> Conversation[None]:
         due = 0
         for turn in count(thread):
             if not owed or due > end:
@@ -65,6 +65,6 @@ def ask_for_every_lock(run: OngoingRun, send: Callable[[Liftable], None]) -> Non
                 owed.remove(lock)
             yield {"f": "release", "key": lock}, due
 
-    send(Scripts(script, interpreter.concurrency))
+    send(Conversations(script, interpreter.concurrency))
     if owed and _goes_on(run):
         run.record(lost_locks=Unanswered(tuple(owed), began, run.now()))

@@ -22,7 +22,7 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ...backends.sim.environment import CUES, Adversary, Cue, Disk, Interference, Network
-from .distributions import CROWD, TIMEOUTS, draws
+from .distributions import MANY_CLIENTS, TIMEOUTS, draws
 from .faults import possible
 from .kinds import kind_of
 from .periodic_plans import absences, changes, crashes, lasting_change, lost_answers, restarts
@@ -66,7 +66,7 @@ SMALL_SETTINGS_PROBABILITY = 0.6
 RETRYING = 0.25
 """The share of cases with periodic faults that lose replies and have clients that keep retrying."""
 
-CROWDED = 0.45
+WITH_MANY_CLIENTS = 0.45
 """The share of cases with periodic faults, but no lost replies, that have many clients with short timeouts.
 
 Work then continues while some operations are stuck.
@@ -162,11 +162,15 @@ def _paced(
         )
     options = dict(case.workload_options)
     rate = round(space.workloads[case.workload].most_operations / duration, 2)
-    if not retrying and these.sometimes(CROWDED):
+    if not retrying and these.sometimes(WITH_MANY_CLIENTS):
         # Transactions of many clients are slow to check, unless few of them conflict.
         options |= {"lifetime": 6} if "lifetime" in options else {}
         return replace(
-            paced, concurrency=CROWD, operation_timeout=min(TIMEOUTS), rate=rate, workload_options=options
+            paced,
+            concurrency=MANY_CLIENTS,
+            operation_timeout=min(TIMEOUTS),
+            rate=rate,
+            workload_options=options,
         )
     # With one key, all rounds of the protocol decide about the same value, and so can conflict.
     options |= {"keys": 1} if "keys" in options and these.sometimes(0.7) else {}

@@ -5,7 +5,7 @@ defects and settings are enabled, and then their intensity. Half of the runs los
 duplicate none. Some repeat one fault, some use all faults, and some have only crashes between two effects.
 Leaving features out makes rare combinations likely.
 
-The seed decides the kind of case (`kinds.py`). Runs last a few seconds and are dense with faults. Faults
+The seed decides the kind of case (`kinds.py`). Runs last a few seconds and are full of faults. Faults
 overlap, follow each other within milliseconds, wait for notes, and may take down any number of nodes, since
 safety must hold regardless. (`splitbrain.faults.random_plan` draws plans that leave a system time to serve.)
 
@@ -31,7 +31,7 @@ from ...simulation.follow_up import as_on_processes
 from ...simulation.simulate import simulate
 from ...spec.run_spec import RunSpec, is_quick, places
 from .aimed import aim
-from .distributions import CROWD, RUN, TIMEOUTS, Draws, Seed, draws
+from .distributions import MANY_CLIENTS, RUN, TIMEOUTS, Draws, Seed, draws
 from .faults import draw_plan, with_aims
 from .kinds import kind_of
 from .outages import has_blackouts
@@ -187,7 +187,7 @@ def draw(space: Space, seed: Seed) -> RunSpec:
         settings={**draw_settings(space.described.variations, draws(seed, "settings")), **space.settings},
         patience=patience,
     )
-    case = _with_load(space, seed, case, is_crowded=bool(scenario and scenario.crowded))
+    case = _with_load(space, seed, case, has_many_clients=bool(scenario and scenario.needs_many_clients))
     if is_lasting or scenario:
         case = replace(case, environment=_calm(space, names, hurried=scenario is not None))
     else:
@@ -226,17 +226,17 @@ def _duration(shape: Draws, patience: float, *, is_lasting: bool, is_pilot: bool
     return round(seconds, 3)
 
 
-def _with_load(space: Space, seed: Seed, case: RunSpec, *, is_crowded: bool) -> RunSpec:
+def _with_load(space: Space, seed: Seed, case: RunSpec, *, has_many_clients: bool) -> RunSpec:
     """Draw the clients, their rate and their timeout."""
     load = draws(seed, "load")
     workload = space.workloads[case.workload]
     # Many clients make a history expensive to check, so only a fifth of the cases have them.
-    fewest, most = (2, 6) if load.sometimes(0.8) else (7, CROWD)
+    fewest, most = (2, 6) if load.sometimes(0.8) else (7, MANY_CLIENTS)
     concurrency = load.randint(fewest, most)
     rate = load.spread(10.0, 1.05 * workload.most_operations)
     timeout = load.spread(*TIMEOUTS)
-    if is_crowded:
-        concurrency = CROWD
+    if has_many_clients:
+        concurrency = MANY_CLIENTS
         rate = workload.most_operations
         timeout = min(TIMEOUTS)
     return replace(

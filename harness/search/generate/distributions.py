@@ -28,7 +28,7 @@ PARTS = (
 TIMEOUTS = (0.25, 2.5)
 """The fewest and the most seconds that a client waits for an operation."""
 
-CROWD = 12
+MANY_CLIENTS = 12
 """A number of clients so large that some are free while the others wait for an unresponsive node."""
 
 

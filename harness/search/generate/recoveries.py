@@ -42,7 +42,7 @@ from ...faults.claims import draw_lost_node, implies_crash_stop
 from ...faults.kinds.process import CrashStop
 from ...faults.plan import PlannedFault, Trigger
 from ...spec.run_spec import places
-from .distributions import CROWD, TIMEOUTS
+from .distributions import MANY_CLIENTS, TIMEOUTS
 from .faults import SLACK
 from .scenarios import SETTLED, WAYS
 
@@ -279,4 +279,4 @@ def _forgotten(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     script.add("partition", SETTLED + asleep - 0.1, awake, leader)
     finished = script.finish(SETTLED + asleep + awake, rate=random.uniform(30.0, 60.0))
     # Many clients with short timeouts, so that some are free while the others wait for the sleeping leader.
-    return replace(finished, concurrency=CROWD, operation_timeout=min(TIMEOUTS))
+    return replace(finished, concurrency=MANY_CLIENTS, operation_timeout=min(TIMEOUTS))

@@ -50,17 +50,17 @@ DIVISIBLE = 4
 """The fewest nodes that two membership changes can split into two majorities."""
 
 
-class Scenario(NamedTuple):
+class AimedPlan(NamedTuple):
     """The fault plan of a case that tests one kind of failure, such as a deposed leader.
 
-    If it is `crowded`, the case is short and needs many clients.
+    If it `needs_many_clients`, the case is short.
     """
 
     plan: Plan
-    crowded: bool
+    needs_many_clients: bool
 
 
-def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Scenario | None:
+def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> AimedPlan | None:
     """Return a seed's plan with one kind of failure, or None if its case is of another kind."""
     these = draws(seed, "scenario")
     enough = space.vocabulary.effects and len(cluster.nodes) > 1 and faults_like(space.faults, *WAYS)
@@ -82,7 +82,7 @@ def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Scenario | None
     recovery = these.uniform(0.1, 0.3) * space.described.recovery
     faults = sorted(script.faults, key=lambda fault: fault.instant)
     plan = Plan(these.getrandbits(32), round(duration, 3), round(recovery, 3), tuple(faults))
-    return Scenario(plan, crowded=write is _deposed)
+    return AimedPlan(plan, needs_many_clients=write is _deposed)
 
 
 class _Script:

@@ -82,9 +82,9 @@ class Overhead:
     It is a guess at first, and then follows the median of the latest runs.
     """
 
-    def __init__(self, system: type[System], *, is_dense: bool) -> None:
+    def __init__(self, system: type[System], *, is_of_simulator: bool) -> None:
         self.seconds = START_SECONDS + min(system.recovery, START_SECONDS)
-        self._least = 0.0 if is_dense else self.seconds  # a simulator's case awaits no recovery
+        self._least = 0.0 if is_of_simulator else self.seconds  # a simulator's case awaits no recovery
         self._measured: deque[float] = deque(maxlen=OVERHEADS_KEPT)
 
     def add(self, seconds: float) -> None:

@@ -25,25 +25,25 @@ CASES_FOR_A_CONTROL = 2
 """So many new cases lie between two controls, so that a frequent bug takes at most a third of the runs."""
 
 
-class Control(NamedTuple):
+class MilderRun(NamedTuple):
     """A run that is to be made, `without` some groups of faults."""
 
     case: RealCase
     planned: PlannedRun
     without: Need
 
-    def with_seed(self, seed: int) -> Control:
+    def with_seed(self, seed: int) -> MilderRun:
         """Return it under a seed of its own, since a search tells its runs apart by their seeds."""
         planned = replace(self.planned, options=replace(self.planned.options, seed=seed))
-        return Control(replace(self.case, seed=seed), planned, self.without)
+        return MilderRun(replace(self.case, seed=seed), planned, self.without)
 
 
-class Controls:
+class MilderRuns:
     """The controls that wait for their turn. Each need of a known finding has one, of its latest run."""
 
     def __init__(self, marks: Marks) -> None:
         self._marks = marks
-        self._waiting: dict[tuple[str, Need], Control] = {}
+        self._waiting: dict[tuple[str, Need], MilderRun] = {}
         self._cases_since = CASES_FOR_A_CONTROL
 
     def add(self, case_run: CaseRun, planned: PlannedRun, usual: RunSpec) -> None:
@@ -61,9 +61,9 @@ class Controls:
                 plan = without_faults(structs.replace(usual, plan=planned.plan), need).plan
                 if plan.faults != planned.plan.faults:
                     control = PlannedRun(for_a_plan(planned.options), plan)
-                    self._waiting[finding.id, need] = Control(plain, control, need)
+                    self._waiting[finding.id, need] = MilderRun(plain, control, need)
 
-    def take(self, seconds: float) -> Control | None:
+    def take(self, seconds: float) -> MilderRun | None:
         """Return the control that should be the next run, if one is due whose faults fit into `seconds`."""
         fitting = [key for key, control in self._waiting.items() if control.planned.plan.duration <= seconds]
         if not fitting or self._cases_since < CASES_FOR_A_CONTROL:

@@ -13,7 +13,7 @@ from ...faults.scenes import basics, cuts, scripts
 from ...faults.scenes.crashes import RESTART_OF_ALL, leader_stays_down
 from ...faults.scenes.scene import Scene
 from .cases import BRIEF
-from .dense import has_dense_cases
+from .simulators_cases import has_simulators_cases
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -76,7 +76,7 @@ def with_each_kind(
     Those faults are brief, and still count as untried, so that later cases have long ones of each.
     """
     space = generator.space
-    if space.has_named_faults or len(space.system.roles) > 1 or has_dense_cases(space):
+    if space.has_named_faults or len(space.system.roles) > 1 or has_simulators_cases(space):
         return case
     if has_contest:
         case = with_what_fits(case, [contest(space, Random(f"contest/{case.seed}"))], seconds)

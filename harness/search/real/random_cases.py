@@ -2,10 +2,10 @@
 
 Several kinds of case take turns. Most wait for the system to recover after each group of faults (a scene),
 and so also test that it serves (`generate.py`). Cases with lasting loss or delay on all nodes test only
-safety meanwhile (`weather.py`), and so does one with a crowd of clients (`crowd.py`). Scenarios combine
+safety meanwhile (`weather.py`), and so does one with many clients (`many_clients.py`). Scenarios combine
 faults in ways that chance would not (`scenarios.py`), and storms let them overlap freely (`storms.py`). Nodes
 that report their effects mostly get the simulator's cases, which have such conditions and scenarios of their
-own (`dense.py`).
+own (`simulators_cases.py`).
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ from ...faults.scenes.scripts import CONTEST
 from ...judging.conclusion.tally import by_reason
 from .cases import OUTAGE
 from .coverage import Feature, features_of
-from .crowd import crowd_case, has_crowds
 from .dead_nodes import with_dead_node, without_dead_node
-from .dense import DenseCases, calmed, has_dense_cases
-from .essentials import VARIED, essentials_in, essentials_of
 from .first_case import fits_contest, with_each_kind
 from .generate import CaseGenerator
+from .many_clients import has_many_clients_case, many_clients_case
+from .required import VARIED, required_in, required_of
 from .scenarios import scenario_case, scenarios_of
+from .simulators_cases import SimulatorsCases, calmed, has_simulators_cases
 from .storms import has_storms, storm_case
 from .weather import weather_case
 
@@ -69,16 +69,16 @@ class RandomCases:
         self._generator = CaseGenerator(space, seed, self._progress.points)
         self._random = Random(seed)
         self._corpus: list[tuple[RealCase, frozenset[Feature]]] = []
-        self._has_dense = has_dense_cases(space)
+        self._has_simulators_cases = has_simulators_cases(space)
         self._turn = 0
         self._cases_of_scenes = count()
         self._untested = list(space.faults)
-        self._due = essentials_of(space)
-        """The essentials that no run has had, except one that decided nothing."""
+        self._due = required_of(space)
+        """The required cases that no run has had, except one that decided nothing."""
         self._passed: set[str] = set()
-        self._is_crowd_due = has_crowds(space)
+        self._are_many_clients_due = has_many_clients_case(space)
         # Its pilot runs take seconds, during which the first case can run.
-        self._dense = cache(partial(DenseCases, space))
+        self._simulators_cases = cache(partial(SimulatorsCases, space))
 
     def go_on_from(self, seed: int) -> None:
         """Continue numbering the cases from `seed`, without forgetting the coverage of the earlier runs."""
@@ -87,22 +87,22 @@ class RandomCases:
     @property
     def is_urgent(self) -> bool:
         """Whether the next case is one of the first, which find so much that they should not wait."""
-        return not self._has_dense and (self._turn < FIRST_CASES or self._is_crowd_due)
+        return not self._has_simulators_cases and (self._turn < FIRST_CASES or self._are_many_clients_due)
 
     def next_case(self, seconds: float) -> RealCase:
-        case = self._crowd_case(seconds) or self._essential_case(seconds)
+        case = self._many_clients_case(seconds) or self._required_case(seconds)
         case = case or self._case_of_turn(seconds)
-        self._due -= essentials_in(case)
+        self._due -= required_in(case)
         return case
 
-    def _crowd_case(self, seconds: float) -> RealCase | None:
-        """Return the case with a crowd, once. It comes before the long outage, and so before any pass."""
-        if self._turn < FIRST_CASES or not self._is_crowd_due:
+    def _many_clients_case(self, seconds: float) -> RealCase | None:
+        """Return the case with many clients, once. It precedes the long outage, and so any pass."""
+        if self._turn < FIRST_CASES or not self._are_many_clients_due:
             return None
-        self._is_crowd_due = False
-        return crowd_case(self._generator, seconds)
+        self._are_many_clients_due = False
+        return many_clients_case(self._generator, seconds)
 
-    def _essential_case(self, seconds: float) -> RealCase | None:
+    def _required_case(self, seconds: float) -> RealCase | None:
         """Return a case with something that a pass needs, if the first cases have left that out."""
         generator = self._generator
         if self._turn < FIRST_CASES:
@@ -120,16 +120,16 @@ class RandomCases:
         self._turn += 1
         # The first run has the default settings. The second has small thresholds.
         is_due = turn < FIRST_CASES or VARIED in self._due
-        self._generator.varies_all = turn > 0 and is_due and not self._has_dense
-        if self._has_dense and turn % SCENES_PERIOD:
+        self._generator.varies_all = turn > 0 and is_due and not self._has_simulators_cases
+        if self._has_simulators_cases and turn % SCENES_PERIOD:
             # Chance alone takes dozens of cases to use each fault, and a pass needs them all.
             wanted = self._untested if turn > WARM_UP_RUNS else ()
-            return self._dense().case(next(self._generator.seeds), seconds, wanted)
+            return self._simulators_cases().case(next(self._generator.seeds), seconds, wanted)
         case = self._case_of_scenes(turn, seconds)
         return with_dead_node(self._space, case, next(self._cases_of_scenes))
 
     def _case_of_scenes(self, turn: int, seconds: float) -> RealCase:
-        if self._has_dense:
+        if self._has_simulators_cases:
             return calmed(self._space, self._scenes(turn, seconds, may_be_heavy=False))
         if special := _special_case(self._generator, turn, seconds):
             return special
@@ -165,9 +165,9 @@ class RandomCases:
             if not case.is_dense:  # such a run passes only if each planned fault took effect on its role
                 tested.update(name for scene in case.scenes for name in scene.names)
             self._untested = [name for name in self._untested if name not in tested]
-            self._passed |= essentials_in(case)
+            self._passed |= required_in(case)
         elif not case_run.findings:
-            self._due |= (essentials_in(case) & essentials_of(self._space)) - self._passed
+            self._due |= (required_in(case) & required_of(self._space)) - self._passed
         if case.is_heavy and case_run.result.verdict == "valid":
             self._generator.throughput = verdict.measurements.get("throughput")
         faults = {fault.fault for scene in case.scenes for fault in scene.faults}

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .generate import CaseGenerator
     from .space import RealSpace
 
-    Scenario = Callable[[CaseGenerator, RealCase, Draws], Iterator[Scene]]
+    SceneWriter = Callable[[CaseGenerator, RealCase, Draws], Iterator[Scene]]
 
 CHANGES = 4
 """How many nodes are replaced in one run of the scenario `changes`."""
@@ -47,9 +47,9 @@ RECOVERY_SHARE = 0.5
 """A guess at the wait for recovery after each group of faults, as a share of the claimed recovery time."""
 
 
-def scenarios_of(space: RealSpace) -> list[Scenario]:
+def scenarios_of(space: RealSpace) -> list[SceneWriter]:
     """Return the scenarios that are possible with the faults of a search."""
-    scenarios: list[Scenario] = []
+    scenarios: list[SceneWriter] = []
     if isinstance(space.faults.get(ServerMembership.name), ServerMembership):
         if type(space.faults.get(Partition.name)) is Partition and len(space.system.roles) == 1:
             scenarios.append(cut_off_leader)

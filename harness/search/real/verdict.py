@@ -1,7 +1,7 @@
 """The verdict of a search on real processes, as `explore --json` prints it.
 
 Without a finding a search is valid if its runs pass (`conclusion/doubts.py`), and each fault was in a valid
-run, where it was seen to take effect. So must each of the `essentials.py`.
+run, where it was seen to take effect. So must all that `required.py` lists.
 """
 
 from __future__ import annotations
@@ -23,8 +23,8 @@ from ...store.findings.titles import best_title
 from ...store.run_journals import share_under_faults
 from ...verdict import Cause
 from .coverage import ERROR, LOG_LINE, assertions_in
-from .essentials import lacking_essentials, remarks_on_variations
 from .follow_up import settling_command
+from .required import lacking_required, remarks_on_variations
 from .results import (
     NeverTested,
     RealCoverage,
@@ -130,7 +130,7 @@ def _conclude(space: RealSpace, progress: Progress, is_known: Callable[[str], bo
         name for name in map(space.title, space.faults) if not counts[name] and name not in impossible
     ]
     lacking = [f"the fault {listed(untested, 'or')}"] if untested else []
-    lacking += lacking_essentials(space, [case_run.result for case_run in _valid(progress)], impossible)
+    lacking += lacking_required(space, [case_run.result for case_run in _valid(progress)], impossible)
     if lacking:
         found = "No other violation" if tally.findings else "No violation"
         doubts.append(

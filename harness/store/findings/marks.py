@@ -60,7 +60,7 @@ REMARKS = "findings.toml"
 IN_REPOSITORY = "splitbrain-findings.toml"
 
 
-class Controls(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class SeedResults(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """What the first simulated seeds gave with a known bug and some `settings`, one character for each."""
 
     settings: Configuration
@@ -95,7 +95,7 @@ class Remark(
     """
     consequences: tuple[str, ...] | None = None
     settings: Settings = None
-    controls: tuple[Controls, ...] = ()
+    controls: tuple[SeedResults, ...] = ()
 
     @property
     def marked_at(self) -> dt.datetime:

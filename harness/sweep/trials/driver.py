@@ -35,7 +35,7 @@ from .checks import TrialChecks
 from .idle import unasked_roles
 from .log import Message, TrialLog, TrialRecord, write_trials
 from .rivals import has_work, is_blocked
-from .script import KeptHistory, Ordered, Script
+from .script import KeptHistory, Ordered, OrderedOperations
 from .stage import Stage
 from .traffic import Stopped, Traffic
 
@@ -119,10 +119,12 @@ class TrialDriver:
         cluster = self._cluster
         traffic = self._traffic
         if not workload.awaited_notes:
-            return Stage(loop, cluster, traffic, Script(lift(None))), None
+            return Stage(loop, cluster, traffic, OrderedOperations(lift(None))), None
         options = workload.settle(spec.workload_options)
         # The workload's drain waits for the jobs that its generator saw accepted, so that must hear of ours.
-        stage = Stage(loop, cluster, traffic, Script(lift(workload.generator(options, Random(spec.seed)))))
+        stage = Stage(
+            loop, cluster, traffic, OrderedOperations(lift(workload.generator(options, Random(spec.seed))))
+        )
         jobs = Jobs(stage, traffic, options.get("patience", JOB_SECONDS), spec.skip_idle / SECOND)
         forward = cluster.on_note
 

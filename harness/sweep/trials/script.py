@@ -32,7 +32,7 @@ class Ordered:
         return self.done.type
 
 
-class Script(Generator):
+class OrderedOperations(Generator):
     """A generator that yields the operations which are passed to `order`. Unlike most, it is mutable.
 
     `listener` is told of each operation as if it had yielded it, so that a workload can track its state.

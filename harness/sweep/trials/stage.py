@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ...backends.process_cluster import ProcessCluster
     from ...runner.loop import EventLoop
-    from .script import Ordered, Script
+    from .script import Ordered, OrderedOperations
     from .traffic import Stopped, Traffic
 
 TURN_NS = SECOND // 100
@@ -43,7 +43,9 @@ class Stage:
     `faults` records each fault at a message. The nemesis records kills.
     """
 
-    def __init__(self, loop: EventLoop, cluster: ProcessCluster, traffic: Traffic, script: Script) -> None:
+    def __init__(
+        self, loop: EventLoop, cluster: ProcessCluster, traffic: Traffic, script: OrderedOperations
+    ) -> None:
         self.faults: list[FaultRecord] = []
         self.now = cluster.now
         self._loop = loop

@@ -5,7 +5,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.faults.plan import validate_plan
-from splitbrain.search.generate.cases import CROWD, draw, surveyed
+from splitbrain.search.generate.cases import MANY_CLIENTS, draw, surveyed
 from splitbrain.search.generate.scenarios import draw_scenario
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.simulation.check_case import assess
@@ -73,7 +73,7 @@ def test_a_crowd_finds_the_stale_reads_of_a_deposed_leader():
         for case in scenarios(space)
         if draw_scenario(space, case.seed, space.resolve(case).cluster(case)).crowded
     ]
-    assert {case.concurrency for case in crowded} == {CROWD}
+    assert {case.concurrency for case in crowded} == {MANY_CLIENTS}
     assert any("LIN" in broken(space, case) for case in crowded)
 
 

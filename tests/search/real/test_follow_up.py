@@ -69,7 +69,7 @@ def test_an_urgent_run_needs_only_some_of_another_core(monkeypatch, cores, idle,
 def test_a_busy_machine_gets_some_light_clusters_until_one_has_an_outage(monkeypatch):
     for name, value in {"monotonic": 0.0, "idle_seconds": 0.0, "cores": 2}.items():
         monkeypatch.setattr(runs, name, lambda value=value: value)
-    capacity = runs.Capacity(None, runs.OF_DENSE_CASES)
+    capacity = runs.Capacity(None, runs.OF_SIMULATORS_CASES)
     assert [capacity.has_room(running) for running in (3, 4)] == [True, False]
     load = SimpleNamespace(rate=10)
     capacity.back_off(3, load, load, has_served=False)

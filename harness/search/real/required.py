@@ -1,10 +1,11 @@
 """What a search on real processes must have tried before it can pass, besides each of its faults.
 
-That is each of its workloads, and three essentials. `explore` and a campaign ask the same.
+That is each of its workloads, and three kinds of case. `explore` and a campaign ask the same.
 
 One run can have each fault briefly, and would still miss most bugs of elections and snapshots. So a pass also
 needs a contested election, a long outage and varied settings, as far as the system can have them. A user who
-names the faults gets no more than those. The simulator's cases vary all that in each run (`dense.py`).
+names the faults gets no more than those. The simulator's cases vary all that in each run
+(`simulators_cases.py`).
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from splitbrain.checkers.values import listed
 from ...backends.capabilities import OWN_CLIENT, can
 from ...faults.scenes.scripts import CONTEST, has_contests
 from .cases import OUTAGE
-from .dense import has_dense_cases
+from .simulators_cases import has_simulators_cases
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -34,9 +35,9 @@ NO_VARIATIONS = (
 )
 
 
-def essentials_of(space: RealSpace) -> set[str]:
+def required_of(space: RealSpace) -> set[str]:
     """Return which of the three a search needs."""
-    if space.has_named_faults or has_dense_cases(space):
+    if space.has_named_faults or has_simulators_cases(space):
         return set()
     is_possible = {
         CONTEST: has_contests(space.planner(Random(0))),
@@ -46,19 +47,19 @@ def essentials_of(space: RealSpace) -> set[str]:
     return {name for name, possible in is_possible.items() if possible}
 
 
-def essentials_in(case: RealCase) -> set[str]:
+def required_in(case: RealCase) -> set[str]:
     """Return which of the three a case has."""
     found = {scene.name for scene in case.scenes}.intersection((CONTEST, OUTAGE))
     return found | {VARIED} if case.settings else found
 
 
-def lacking_essentials(space: RealSpace, passed: Iterable[RunResult], left_out: Collection[str]) -> list[str]:
-    """Name the workloads and essentials that none of the `passed` runs of a search or a campaign had.
+def lacking_required(space: RealSpace, passed: Iterable[RunResult], left_out: Collection[str]) -> list[str]:
+    """Name the workloads and required cases that none of the `passed` runs of a search or a campaign had.
 
     `left_out` are the faults that a host can't have.
     """
     passed = list(passed)
-    lacking = essentials_of(space.without_faults(left_out)).difference(*(run.essentials for run in passed))
+    lacking = required_of(space.without_faults(left_out)).difference(*(run.essentials for run in passed))
     had = {run.workload for run in passed}
     workloads = [name for name in space.workloads if name not in had]
     return [

@@ -1,4 +1,4 @@
-"""A search gets to each kind of fault in its first runs, and passes only once it has tried the essentials."""
+"""A search gets to each kind of fault in its first runs, and passes only after the required cases."""
 
 import re
 from dataclasses import replace
@@ -9,9 +9,9 @@ import pytest
 import splitbrain
 from splitbrain.report.story.build import story_of
 from splitbrain.runner.prepare import RunOptions
-from splitbrain.search.real.essentials import essentials_in
 from splitbrain.search.real.progress import CaseRun, Progress
 from splitbrain.search.real.random_cases import RandomCases
+from splitbrain.search.real.required import required_in
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.store.run_journals import RunResult
@@ -34,7 +34,7 @@ def lengths(case):
 
 
 def ended(space, case, verdict="valid"):
-    had = {"workload": case.workload, "essentials": tuple(essentials_in(case))}
+    had = {"workload": case.workload, "essentials": tuple(required_in(case))}
     result = RunResult(system="store", started="", seed=case.seed, verdict=verdict, **had)
     return CaseRun(case, case.plan(space), result, 1.0)
 

@@ -73,7 +73,7 @@ LATENESS = (0.1, 3.0)
 """The range of seconds by which old messages may be late."""
 
 
-def has_dense_cases(space: RealSpace) -> bool:
+def has_simulators_cases(space: RealSpace) -> bool:
     """Return whether the simulator's cases can be run on a system's real processes.
 
     The nodes must be node classes that run on splitbrain's own runtime, not external programs, so that a
@@ -96,7 +96,7 @@ def calmed(space: RealSpace, case: RealCase) -> RealCase:
     return dataclasses.replace(case, rate=CALM_RATE) if space.varies_load and usual > CALM_RATE else case
 
 
-class DenseCases:
+class SimulatorsCases:
     """Converts the simulator's case of any seed into a case for real processes.
 
     It first simulates a few runs, to learn which effects the nodes have.

@@ -21,9 +21,9 @@ from ...faults.scenes.scene import Scene
 from ...faults.scenes.scripts import MAX_WAIT_SECONDS
 from ...faults.targets import OTHERS
 from .cases import DENSE, RealCase
-from .dense import has_dense_cases
 from .drawn_scenes import SHORTEST_SECONDS
 from .first_case import with_what_fits
+from .simulators_cases import has_simulators_cases
 
 if TYPE_CHECKING:
     from .generate import CaseGenerator
@@ -34,18 +34,20 @@ CUT_SHARES = (0.5, 0.5, 0.7, 1.0)
 DOWN_SECONDS, RESTART_SECONDS = 1.5, 0.1
 
 
-def has_crowds(space: RealSpace) -> bool:
+def has_many_clients_case(space: RealSpace) -> bool:
     """Return whether a search chooses its own load and faults, and a cluster can fail over during a cut."""
-    if space.has_named_faults or not space.varies_load or has_dense_cases(space):
+    if space.has_named_faults or not space.varies_load or has_simulators_cases(space):
         return False
     can_cut = type(space.faults.get(Partition.name)) is Partition
     return can_cut and space.is_cluster and space.has_outages and space.system.recovery <= MAX_WAIT_SECONDS
 
 
-def crowd_case(generator: CaseGenerator, seconds: float) -> RealCase | None:
-    """Return a case with a crowd of clients and the default settings, or None if no cut fits `seconds`."""
+def many_clients_case(generator: CaseGenerator, seconds: float) -> RealCase | None:
+    """Return a case with many clients and the default settings, or None if no cut fits `seconds`."""
     space = generator.space
-    empty = RealCase(0, space.workloads[0], next(iter(space.rooms)), {}, is_heavy=False, is_crowded=True)
+    empty = RealCase(
+        0, space.workloads[0], next(iter(space.rooms)), {}, is_heavy=False, has_many_clients=True
+    )
     case = with_what_fits(empty, _cuts(space), seconds)
     return replace(case, seed=next(generator.seeds)) if case.scenes else None
 

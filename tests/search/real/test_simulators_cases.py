@@ -12,11 +12,11 @@ from splitbrain.judging.conclusion.summary import conclude_runs
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
 from splitbrain.search.real.budget import Budget
 from splitbrain.search.real.dead_nodes import with_dead_node, without_dead_node
-from splitbrain.search.real.dense import DenseCases, has_dense_cases
 from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.progress import Progress
 from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.search import RealSearch
+from splitbrain.search.real.simulators_cases import SimulatorsCases, has_simulators_cases
 from splitbrain.search.real.space import open_space
 from tests.servers.test_runs import TOY, splitbrain
 
@@ -28,13 +28,13 @@ def paxos():
 
 @pytest.fixture(scope="module")
 def dense(paxos):
-    cases = DenseCases(paxos)
+    cases = SimulatorsCases(paxos)
     return [cases.case(seed, 60) for seed in range(40)]
 
 
 def test_only_nodes_that_report_their_effects_get_dense_cases(paxos):
-    assert has_dense_cases(paxos)
-    assert not has_dense_cases(open_space(RunOptions(f"{TOY}:Toy", on="local")))
+    assert has_simulators_cases(paxos)
+    assert not has_simulators_cases(open_space(RunOptions(f"{TOY}:Toy", on="local")))
 
 
 @pytest.mark.slow
@@ -45,17 +45,17 @@ def test_every_dense_case_can_be_run_on_processes(paxos, dense):
 
 
 @pytest.mark.costly
-def test_dense_cases_strike_after_effects_and_send_stale_messages(paxos, dense):
+def test_simulators_cases_strike_after_effects_and_send_stale_messages(paxos, dense):
     faults = [fault for case in dense for fault in case.plan(paxos).faults]
     assert {each.fault for each in faults if each.when} >= {"kill", "power-cut", "partition"}
     assert max(each.parameters.get("lateness", 0) for each in faults) > 1
 
 
 @pytest.mark.slow
-def test_dense_cases_vary_the_workloads_options_but_not_those_that_the_user_fixed():
+def test_simulators_cases_vary_the_workloads_options_but_not_those_that_the_user_fixed():
     def keys(*fixed):
         space = open_space(RunOptions("kv", on="local", workload_options=fixed))
-        cases = DenseCases(space)
+        cases = SimulatorsCases(space)
         options = (replace(cases.case(seed, 60).options(space), faults=()) for seed in range(10))
         return {prepare(each).spec.workload_options.get("keys") for each in options}
 
@@ -92,7 +92,8 @@ def test_only_a_calm_case_has_to_serve(paxos, dense):
 
 def test_a_search_does_not_borrow_the_plan_or_the_settings_of_a_seeded_bug():
     correct, broken = (
-        DenseCases(open_space(RunOptions("kv", on="local", bugs=bugs))) for bugs in ((), ("ack-before-sync",))
+        SimulatorsCases(open_space(RunOptions("kv", on="local", bugs=bugs)))
+        for bugs in ((), ("ack-before-sync",))
     )
     assert all(correct.case(seed, 60).scenes == broken.case(seed, 60).scenes for seed in range(10))
 
@@ -148,7 +149,7 @@ class Refusing(KvSystem):
 def test_an_outage_of_a_harsh_case_is_settled_with_the_usual_settings(tmp_path):
     (tmp_path / "refusing.py").write_text(REFUSING)
     space = open_space(RunOptions(f"{tmp_path}/refusing.py:Refusing", on="local", faults=("pause",)))
-    cases = DenseCases(space)
+    cases = SimulatorsCases(space)
     seed = next(seed for seed in range(1, 99) if cases.case(seed, 60).settings.get("queue") == 1)
     # A search's second case is its first dense one.
     search = RealSearch(space, tmp_path / "store", Budget(jobs=2, cases=2), seed - 1)

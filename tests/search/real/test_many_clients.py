@@ -12,7 +12,7 @@ from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.runs import write_plan
 from splitbrain.search.real.space import open_space
 from splitbrain.search.real.usual_cases import UsualCases
-from tests.search.real.test_essentials import verdict_after
+from tests.search.real.test_required import verdict_after
 from tests.search.real.test_scenarios import first_cases
 
 BENCHMARKS = Path(__file__).parents[3] / "benchmarks"
@@ -34,7 +34,7 @@ def aims(case):
 
 def test_only_the_third_case_has_a_crowd_and_nobody_has_to_serve_it(store):
     cases = first_cases(store, 12)
-    (crowd,) = (case for case in cases if case.is_crowded)
+    (crowd,) = (case for case in cases if case.has_many_clients)
     options = crowd.options(store)
     assert crowd is cases[2]
     assert (options.concurrency, options.rate, options.operation_timeout) == (90, 45, 7)
@@ -59,15 +59,15 @@ def test_any_node_is_cut_off_if_the_system_names_no_leader():
 
 @pytest.mark.parametrize("chosen", [{"concurrency": 6}, {"rate": 50}, {"faults": ("partition", "kill")}])
 def test_whoever_chooses_the_load_or_the_faults_gets_no_crowd(chosen):
-    assert not any(case.is_crowded for case in first_cases(open_space(RunOptions(STORE, **chosen)), 4))
+    assert not any(case.has_many_clients for case in first_cases(open_space(RunOptions(STORE, **chosen)), 4))
 
 
 def test_a_system_that_fails_over_slowly_gets_no_crowd(store):
-    assert not any(case.is_crowded for case in first_cases(with_claims(store, recovery=20.0), 4))
+    assert not any(case.has_many_clients for case in first_cases(with_claims(store, recovery=20.0), 4))
 
 
 def test_a_search_can_pass_without_the_crowd(store):
-    cases = [case for case in first_cases(store, 4) if not case.is_crowded]
+    cases = [case for case in first_cases(store, 4) if not case.has_many_clients]
     assert verdict_after(store, cases)["valid"] is True
 
 
