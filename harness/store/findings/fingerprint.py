@@ -34,8 +34,7 @@ from typing import TYPE_CHECKING, Any
 from ...migrations.findings import current_id
 from ...support.finding_ids import signature_digest, slug, symptom_digest
 from .crashes import cause_of
-from .scope import UNWRITTEN_VALUE, WRONG_ORDER, Failure
-from .shapes import SIGNATURE, blamed_in, grouped_shape, shape_of
+from .shapes import SIGNATURE, UNWRITTEN_VALUE, WRONG_ORDER, blamed_in, grouped_shape, shape_of
 from .titles import (
     CLIENTS_SAW,
     INTERNAL,
@@ -56,6 +55,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import Violation
 
     from .configuration import Configuration
+    from .scope import Failure
 
 UNDER = "-under-"
 _EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER}(?!.*-with(?:out)?-).+)?")
@@ -120,6 +120,8 @@ class Fingerprint:
         That is mainly its ID, its symptom and the faults that can have caused it. `faults_of_run` are used if
         those faults have not been narrowed down. `settings` are the configuration of the run.
         """
+        from .scope import Failure  # it loads the registry, which the title of a verdict doesn't need
+
         faults = faults_of_run if self.faults is None else self.faults
         return Failure(self.id, self.symptom, tuple(sorted(faults)), self.may_follow, settings)
 

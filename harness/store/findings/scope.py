@@ -27,12 +27,12 @@ from splitbrain.checkers.values import listed
 from ...plugins import registry
 from ...support.finding_ids import slug
 from .configuration import Configuration, as_part_of_id, in_words
+from .shapes import UNWRITTEN_VALUE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
 WITH, WITHOUT = "-with-", "-without-"
-WRONG_ORDER, UNWRITTEN_VALUE = "wrong-order", "unwritten-value"
 _FAULTS_OF_ADAPTERS = {
     "stop": "splitbrain.faults.kinds.process:Stop",
     "upgrade": "splitbrain.servers.faults.upgrade:Upgrade",

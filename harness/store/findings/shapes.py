@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import Violation
 
+WRONG_ORDER, UNWRITTEN_VALUE = "wrong-order", "unwritten-value"
 SIGNATURE = "signature"
 REPEATED = "repeated"
 MISSED_A_WRITE = ("read", "get", "read nothing", "get nothing", "cas applied", "cas refused")
