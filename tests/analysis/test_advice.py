@@ -298,7 +298,7 @@ FOUND = {"op": "get", "key": "a", "value": "v1", "found": True}
 def test_a_delete_that_found_nothing_is_offered_the_reading_that_convicts(check):
     deletes = [{"op": "delete", "key": "a", "found": found} for found in (True, False)]
     log = whole(PUT, deletes[0], PUT, deletes[1], FOUND)
-    [option] = re.findall(r"found no value, use (--rename \S+)", check(log)[1])
+    [option] = re.findall(r"found no value splitbrain check \S+ (--rename \S+)", check(log)[1])
     assert check(log, options=option)[0] == 1
 
 

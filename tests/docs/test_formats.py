@@ -10,6 +10,7 @@ from splitbrain.campaign import plan as campaigns
 from splitbrain.campaign import plan_reader
 from splitbrain.checkers.result import CheckResult, Offer
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger, read_plan
+from splitbrain.steps import MORE_LOAD
 from splitbrain.verdict import Aside, Verdict
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -46,6 +47,7 @@ def test_every_field_of_a_verdict_on_the_page_exists():
         run="b",
         trace="c",
         error="d",
+        steps=[MORE_LOAD],
         context={},
         remarks=[Aside("e")],
     )

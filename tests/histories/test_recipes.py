@@ -17,7 +17,7 @@ def test_functions_are_read_by_their_usual_names_if_a_data_type_has_all_of_them(
     path = tmp_path / "history.csv"
     path.write_text("client,op,value,start,end\n1,Set,5,0,1\n1,GET,5,2,3\n")
     assert main(["check", str(path)]) == 0
-    assert "Set as write, GET as read" in capsys.readouterr().out
+    assert "Set as write, GET as read" in " ".join(capsys.readouterr().out.split())
     path.write_text("client,op,value,start,end\n1,Set,5,0,1\n1,hit,5,2,3\n")
     assert main(["check", str(path)]) == 64
     assert "The operation at line 3 is called hit" in capsys.readouterr().err

@@ -120,13 +120,13 @@ def a_brief_or_a_long_kill_meets_only_reads(_):
 
 @says("attempted-during-faults", ATTEMPTED)
 def a_rare_or_a_frequent_cas_misses_the_kill(_):
-    def without_cas_from_3_to_9(period):
+    def without_cas_during_the_kill(period):
         kinds = ["write" if number % 2 else "read" for number in range(160)]
         for number in range(0, 160, period):
-            kinds[number] = kinds[number] if 30 <= number < 90 else "cas"
+            kinds[number] = kinds[number] if 37 <= number < 86 else "cas"
         return of(history=operations(kinds=kinds))
 
-    return without_cas_from_3_to_9(100), without_cas_from_3_to_9(3)
+    return without_cas_during_the_kill(100), without_cas_during_the_kill(3)
 
 
 @says("served-during-faults", "the system served again in time during the faults that it claims to tolerate")

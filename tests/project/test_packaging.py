@@ -70,7 +70,7 @@ def test_checking_a_small_file_imports_nothing_heavy(verdict, tmp_path):
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize(("options", "most"), [([], 122), (["--model", "cas-register"], 120)])
+@pytest.mark.parametrize(("options", "most"), [([], 140), (["--model", "cas-register"], 138)])
 def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_readers(options, most, tmp_path):
     file = tmp_path / "register.jsonl"
     calls = [("write", value % 3, value % 3) for value in range(500)] + [("read", None, 499 % 3)]

@@ -49,7 +49,7 @@ VERDICT = {"valid": False, "reason": STUCK, "violations": [LAG], "context": CONT
 def test_a_lost_append_has_its_arrows_and_its_fault_and_is_told_once(tmp_path, capsys):
     page = tmp_path / "page.html"
     assert main(["check", str(write_history(tmp_path / "history.jsonl")), "--html", str(page)]) == 1
-    assert "more violations that came with this loss" in capsys.readouterr().out
+    assert "more that came with this loss" in capsys.readouterr().out
     text = html.unescape(page.read_text())
     picture = re.search(r"Picture of the lost append.*?</svg>", text, re.DOTALL)[0]
     for words in ("20 is missing", "read by", "partition (n1 cut off from n2 and n3) from 2.000 s"):

@@ -188,10 +188,12 @@ def test_faults_go_round_all_roles_in_an_order_that_the_seed_decides(tmp_path):
 
     def order(seed):
         options = RunOptions(reference, faults=("kill", "pause"), time_limit=40, seed=seed)
-        return "".join(entry.target[-1] for entry in prepare(options).spec.plan.faults[:6])
+        return [(entry.fault, entry.target[-1]) for entry in prepare(options).spec.plan.faults if entry.basic]
 
-    assert sorted(order(1)) == sorted(order(2)) == list("abcdef")
-    assert len({order(seed)[0] for seed in range(8)}) > 2
+    assert (
+        set(order(1)) == set(order(2)) == {(fault, role) for fault in ("kill", "pause") for role in "abcdef"}
+    )
+    assert len({order(seed)[0][1] for seed in range(8)}) > 2
 
 
 @pytest.mark.cluster
