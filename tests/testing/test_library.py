@@ -67,7 +67,7 @@ def test_exceptions_survive_pickling():
 
 def test_a_verdict_prints_as_on_the_terminal():
     text = str(splitbrain.check(STALE_READ))
-    assert text.startswith("INVALID  The history is not linearizable")
+    assert text.startswith("INVALID  Stale read or lost write.\n  The history is not linearizable")
     assert "|== read 1 ==|" in text
 
 
