@@ -1,5 +1,6 @@
 """A user's fault or workload can't end a run quietly, or hold it up for ever."""
 
+import sys
 from pathlib import Path
 
 import pytest
@@ -49,13 +50,13 @@ def test_a_hang_is_ended_and_named(tmp_path, monkeypatch, on, code, name):
         run(tmp_path, on, **code)
 
 
-def test_no_command_ends_with_the_exit_code_of_a_users_code(tmp_path, monkeypatch):
-    monkeypatch.setattr("splitbrain.runner.prepare.prepare", lambda _options: raise_exit())
-    assert main(["run", "kv", "--dry-run", "--store", str(tmp_path)]) == 64
-    assert (
-        main(["run", "kv", "--on", "sim", "--faults", f"{FILE}:QuitsEarly", "--store", str(tmp_path)]) == 64
-    )
+@pytest.mark.parametrize("more", [[], ["--dry-run"]])
+def test_no_command_ends_with_the_exit_code_of_a_users_code(tmp_path, capsys, more):
+    words = ["run", "kv", "--on", "sim", "--faults", f"{FILE}:QuitsEarly", "--store", str(tmp_path)]
+    assert main([*words, *more]) == 64
+    assert "misbehaving.py, line" in capsys.readouterr().err
 
 
-def raise_exit():
-    raise SystemExit(0)
+def test_an_exit_in_a_place_that_nothing_guards_is_no_pass_either(monkeypatch):
+    monkeypatch.setattr("splitbrain.cli.run.show_plan", lambda *_, **__: sys.exit(0))
+    assert main(["run", "kv", "--dry-run"]) == 64
