@@ -35,7 +35,6 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.isolation.evidence import described
 from splitbrain.checkers.values import listed
 
-from ..faults.base import name_of_own_fault
 from ..support.typed_json import to_json
 
 if TYPE_CHECKING:
@@ -199,6 +198,8 @@ def _describe_fault(record: FaultRecord, began: int) -> dict[str, Any]:
         "down": list(record.silent),
         "effect": _nodes_in_words(record),
     }
+    from ..faults.base import name_of_own_fault  # the check of a file has no use for the faults
+
     if name := name_of_own_fault(record.fault):
         fields["name"] = name
     cut_links = set(record.impaired) - set(record.strained)
