@@ -20,37 +20,34 @@ from splitbrain.histories.history import INFO
 from ..verdict import Cause
 from .checks import check_consistency
 from .rules.attempts import FOREVER, READS, WRITES
+from .rules.objections import Excuse
 
 if TYPE_CHECKING:
-    from splitbrain.checkers.result import CheckResult
-
     from .finished_run import FinishedRun
     from .rules.attempts import Attempt
     from .rules.facts import Facts
 
 ADDS_A_VALUE = WRITES - {"transfer"} | {"cas"}
+NOT_SEEN_TO_BE_SENT = Excuse(
+    Cause.SET_UP,
+    "an operation may have taken effect although its connection was refused. If the adapter's method can't "
+    "have sent it by then, let it raise `Failed` for that error, and otherwise an error of its own after the "
+    "`except` block",
+    headline="The history has a violation, unless an operation took effect on a refused connection.",
+)
 
 
-def unless_inferred(check: CheckResult, run: FinishedRun, facts: Facts, timeout: float) -> CheckResult:
-    """Change a failed check of the history to UNKNOWN if it passes with the inferred failures as timeouts."""
-    if check.valid is not False:
-        return check
+def excuse_of_inferred_failures(
+    run: FinishedRun, facts: Facts, checker: str, timeout: float
+) -> Excuse | None:
+    """Return an excuse if a history that has failed a check passes with the inferred failures as timeouts."""
     if not (inferred := doubted_failures(facts)):
-        return check
+        return None
     status = array("q", run.history.status)
     for attempt in inferred:
         status[bisect_left(run.history.invoke, attempt.position)] = INFO
-    if (
-        check_consistency(check.checker, run.resolved, replace(run.history, status=status), timeout).valid
-        is not True
-    ):
-        return check
-    reason = (
-        "The history has a violation, unless an operation took effect although its connection was refused. "
-        "If the adapter's method can't have sent it by then, let it raise `Failed` for that error, and "
-        f"otherwise an error of its own after the `except` block. As it was recorded: {check.reason}"
-    )
-    return replace(check, valid="unknown", reason=reason, violations=(), certificate=None, cause=Cause.SET_UP)
+    lenient = check_consistency(checker, run.resolved, replace(run.history, status=status), timeout)
+    return NOT_SEEN_TO_BE_SENT if lenient.valid is True else None
 
 
 def doubted_failures(facts: Facts) -> list[Attempt]:

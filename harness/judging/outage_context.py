@@ -21,8 +21,8 @@ from ..verdict import Cause
 from .rules.availability import DURING
 from .rules.counted_attempts import back_at, counted_in
 from .rules.facts import Facts, Span
-from .rules.judgement import RESTING_ON_SILENCE
 from .rules.missed_claims import missed_claims
+from .rules.of_checkers import RESTING_ON_SILENCE
 from .rules.rates import spans_with_a_rise
 from .rules.timeline import spans_to_serve
 

@@ -24,18 +24,19 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.liveness import HealthySpan, check_liveness
+from splitbrain.checkers.result import CheckResult
 
 from ..spec.reach import Reach
 from .rules.default_claims import stalls_with_default_named
-from .rules.excuses import excused, unasked_leader
+from .rules.excuses import apply_excuses, may_refuse_by_design, unasked_leader
 from .rules.healthy_spans import healthy_spans, membership_changes
+from .rules.objections import Doubt
 from .rules.service import is_awaited_in_silence, may_have_come_back
 from .rules.timeline import claimed_reach
+from .second_runs import ONLY_SLOW
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-
-    from splitbrain.checkers.result import CheckResult
 
     from .checks import RecordedRun
     from .rules.facts import Facts
@@ -44,8 +45,8 @@ if TYPE_CHECKING:
 def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> list[CheckResult]:
     """Check that a simulated system never stopped serving altogether while enough nodes were healthy.
 
-    The list is empty unless the result has a certificate, or is undecided because no client may have asked
-    the leader. `waits` are sentences on what each node was waiting for.
+    The list is empty unless the result has a certificate, or a stall has been excused or withdrawn. `waits`
+    are sentences on what each node was waiting for.
     """
     if not (facts.timing.is_exact and facts.claims_to_serve):
         return []
@@ -61,8 +62,12 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
             result = check_liveness(spans, run.history, facts.liveness_timeout, (), lost=lost_requests)
     if result.violations and _was_not_asked_in_the_end(facts, result.violations[0].evidence):
         return []  # the other rules report the outage as far as it is known
-    if result.violations and (excuse := unasked_leader(facts)):
-        return [excused(result.violations[0], excuse).as_result(result.checker, result.method)]
+    if result.violations and facts.second_run.withdraws(result.checker):
+        return [CheckResult(result.checker, valid=True, method=result.method, reason=ONLY_SLOW)]
+    excuse = unasked_leader(facts) or may_refuse_by_design(facts) if result.violations else None
+    for objection in apply_excuses(facts, result.violations, excuse):
+        if isinstance(objection, Doubt):
+            return [objection.as_result(result.checker, result.method)]
     return [] if result.certificate is None else [stalls_with_default_named(facts, result)]
 
 

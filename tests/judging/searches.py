@@ -15,7 +15,7 @@ from msgspec import structs
 
 from splitbrain.judging.outage_context import outage_context
 from splitbrain.judging.rules.judgement import judge_facts
-from splitbrain.judging.second_runs import second_run_of
+from splitbrain.judging.second_runs import SecondRun, second_run_of
 from splitbrain.runner.prepare import RunOptions
 from splitbrain.search.real import follow_up, search
 from splitbrain.search.real.budget import Budget
@@ -125,7 +125,7 @@ class TimedRun(Run):
         return self.has_shown and has_lasted
 
     def judged(self, folder, *, has_served_beside=False):
-        facts = replace(self.facts(), has_served_beside=has_served_beside)
+        facts = replace(self.facts(), second_run=SecondRun(served_beside=has_served_beside))
         judgement = judge_facts(facts, interrupted=self.is_cut_off)
         return conclude(
             judgement.checks,

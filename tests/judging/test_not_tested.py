@@ -8,7 +8,6 @@ from msgspec.structs import replace
 import splitbrain
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.workloads.sets import LOST, MISSING
-from splitbrain.judging.remarks.final_reads import unless_one_node_was_read
 from splitbrain.judging.remarks.not_tested import (
     coverage_of_faults,
     exposure,
@@ -120,7 +119,7 @@ def test_a_leader_change_needs_another_leader(leaders, changes):
 def test_one_final_read_of_one_node_shows_no_loss(read, kind):
     lost = Violation(LOST, "1 element was lost.", evidence={"lost": [7]})
     result = CheckResult(checker="set", method="", valid=False, reason=lost.summary, violations=[lost])
-    worded = unless_one_node_was_read(facts(asked(read, 9, 10, functions="final-read")), result)
+    worded = judge_facts(facts(asked(read, 9, 10, functions="final-read")), [result]).checks[0]
     assert (worded.valid, worded.violations[0].kind) == (False, kind)
     assert ("n2 lacks 7" in worded.reason) is (kind == MISSING)
 
@@ -185,7 +184,7 @@ def test_what_a_leader_lacks_is_lost_if_its_followers_refuse(writer, kind, monke
     lost = CheckResult(
         "set", valid=False, method="", reason="", violations=[Violation(LOST, "7", {"lost": [7]})]
     )
-    assert unless_one_node_was_read(story, lost).violations[0].kind == kind
+    assert judge_facts(story, [lost]).checks[0].violations[0].kind == kind
 
 
 @pytest.mark.parametrize("was_asked_for", [False, True])

@@ -5,6 +5,7 @@ from msgspec.structs import replace
 
 from splitbrain.judging.rules.cut_off import judge_cut_off
 from splitbrain.judging.rules.missed_claims import judge_stalls
+from splitbrain.judging.second_runs import SecondRun
 from tests.judging.excused import judge_rates, judge_service, judge_staying_up
 from tests.judging.stories import (
     Store,
@@ -33,7 +34,7 @@ def at_once(attempts):
     ("later", "story", "expected"),
     [
         (asked(ALL, 6, 45, "info"), {}, "busy-machine"),
-        (asked(ALL, 6, 45, "info"), {"has_served_beside": True}, "LIVE"),
+        (asked(ALL, 6, 45, "info"), {"second_run": SecondRun(served_beside=True)}, "LIVE"),
         (at_once(asked(ALL, 6, 45, "fail")), {}, "LIVE"),
         (at_once(asked(ALL, 6, 9, "fail") + asked(ALL, 42, 45, "fail")), {}, "busy-machine"),
         (

@@ -173,7 +173,7 @@ def test_a_replica_that_lags_convicts_no_running_system_but_two_that_diverge_do(
     violation = Violation("missing-elements", "Some are missing on a node.", {"lags": lags})
     checked = CheckResult("g-set", False, "anomalies", violation.summary, [violation])
     [check, *_] = judge_facts(facts(traffic(), changed=ENDPOINTS, ending=ending(healed=33)), [checked]).checks
-    assert (check.valid, "A replica lags" in check.reason) == (valid, lags)
+    assert (check.valid, "A replica lags" in check.headline) == (valid, lags)
 
 
 @pytest.mark.parametrize(("frozen", "missing"), [({"n2"}, []), (set(NODES), ["stop-10"])])

@@ -14,6 +14,7 @@ each fault's span. `judgement.judge_facts` applies these rules to them:
     unanswered.py                     a new connection reaches each node, and no lock is taken for good
     cut_off.py                        an outage is still told if the run was interrupted
     exits.py                          every exit is judged, and a node has to stay up
+    of_checkers.py                    what a checker has found is judged with these facts too
     excuses.py                        an excuse turns a violation into a doubt, and never into a pass
     hits.py                           a fault counts only if it hit something that was working
     running/rules.py                  and the user's command only if a probe or the clients saw its effect

@@ -11,6 +11,8 @@ blame.
     excuse_for_silence      nodes don't serve: is a fault still on, did a node stay down, had a fault
                             harmed one, or had the leader no client?
 
+A rule may also hand it one excuse for all that it has found, such as `may_refuse_by_design`.
+
 A harm is what a fault did to a node's disk or membership. A node may stop, or refuse to serve, when its disk
 is full, failing or damaged, or when it was removed from its cluster. Once the node has served again, it has
 accepted what it found, and a later failure is its own. `hidden_damage` is the exception, for a process that
@@ -41,8 +43,6 @@ from .thresholds import MIN_ABORTS, PARTS_OF_AN_OUTAGE, SETTLE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-
-    from splitbrain.checkers.result import Violation
 
     from ...backends.incarnations import IncarnationRecord, NodeRecord
     from ...backends.troubles import Trouble
@@ -87,9 +87,13 @@ class Harm(NamedTuple):
     cleared: int
 
 
-def apply_excuses(facts: Facts, findings: Iterable[Finding]) -> list[Objection]:
-    """Turn each charge into its violation or, if it has an excuse, into a doubt. Keep the rest as it is."""
-    return [_decide(facts, found) if isinstance(found, Charge) else found for found in findings]
+def apply_excuses(facts: Facts, findings: Iterable[Finding], common: Excuse | None = None) -> list[Objection]:
+    """Turn each charge into its violation or, if it has an excuse, into a doubt. Keep the rest as it is.
+
+    A `common` excuse holds for all the findings, whatever they rest on. A doubt gets it as a further reason.
+    """
+    objections = [_decide(facts, found) if isinstance(found, Charge) else found for found in findings]
+    return objections if common is None else [_excused(objection, common) for objection in objections]
 
 
 def _decide(facts: Facts, charge: Charge) -> Objection:
@@ -99,14 +103,24 @@ def _decide(facts: Facts, charge: Charge) -> Objection:
     excuse = excuse_of_the_rig(facts, grounds) or of_exit or _excuse_for(facts, grounds) or charge.excuse
     if excuse is None:
         return charge.violation
-    return excused(charge.violation, excuse)
+    return _excused(charge.violation, excuse)
 
 
-def excused(violation: Violation, excuse: Excuse) -> Doubt:
-    """Return the doubt that is left of a violation which has an excuse."""
-    sentence = f"{violation.summary} This is not counted as a violation: {excuse.why}."
-    headline = HEADLINES.get(excuse.cause, "").format(why=excuse.why)
+def _excused(objection: Objection, excuse: Excuse) -> Doubt:
+    """Return the doubt that is left of an objection which has an excuse."""
+    if isinstance(objection, Doubt):
+        sentence = f"{objection.sentence} Besides, {excuse.why}."
+    else:
+        sentence = f"{objection.summary} This is not counted as a violation: {excuse.why}."
+    headline = excuse.headline or HEADLINES.get(excuse.cause, "").format(why=excuse.why)
     return Doubt(excuse.cause, sentence, excuse.step or USUAL_STEPS[excuse.cause], headline=headline)
+
+
+def may_refuse_by_design(facts: Facts) -> Excuse | None:
+    """Return an excuse for all refusals of a run, if its control could not show why nodes refuse."""
+    if not (why := facts.second_run.unsettled):
+        return None
+    return Excuse(Cause.DID_NOT_SERVE, why[0].lower() + why[1:].removesuffix("."))
 
 
 def _excuse_for(facts: Facts, grounds: Silence | Exit) -> Excuse | None:
@@ -297,7 +311,7 @@ def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
     is_a_node_starting = any(map(_has_not_come_up, facts.nodes.values()))
     if not refusals or is_a_node_starting:
         return True
-    if facts.has_served_beside:  # a second cluster, without faults, served on this machine all the while
+    if facts.second_run.served_beside:  # a cluster without faults served on this machine all the while
         return False
     invocations = [refusal.invoked for refusal in refusals]
     outage = Span(min(invocations), max(invocations))

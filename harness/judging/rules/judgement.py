@@ -20,20 +20,22 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.liveness import CHECKER as LIVENESS
 from splitbrain.checkers.result import CheckResult, Violation
 
-from ... import parts
+from ... import parts, steps
 from ...verdict import Aside, Cause, SanityCheck
+from ..second_runs import ONLY_SLOW, RECOVERY
 from .adapter_errors import judge_unread_replies
 from .availability import remarks_on_slower_recoveries
 from .cut_off import judge_cut_off
 from .default_claims import remarks_on_default_claims
 from .each_node import judge_each_node, remarks_on_usual_refusals
-from .excuses import NOT_SKIPPED, apply_excuses
+from .excuses import apply_excuses, may_refuse_by_design
 from .exits import judge_exits
 from .gaps import remarks_on_gaps
 from .hits import remarks_on_what_was_not_tested
 from .keys import final_reads_answered, judge_keys
 from .missed_claims import judge_stalls
-from .objections import Charge, Doubt, Finding, Objection, Silence
+from .objections import Doubt, Excuse, Finding, Objection
+from .of_checkers import findings_of_checker
 from .rates import judge_rates, remarks_on_allowed_failures
 from .sanity_checks import remarks_on_faults, sanity_checks
 from .service import judge_service
@@ -51,8 +53,6 @@ if TYPE_CHECKING:
 CRASH_CHECK = "crash"
 EXPLAINING_SILENCE = (CRASH_CHECK, LIVENESS)
 """The checks whose failure explains an outage. The outage is then not reported as a second finding."""
-RESTING_ON_SILENCE = ("jobs-end", "workers-recover", "healthy-again")
-"""The properties that fail when something doesn't happen in time, which a busy machine can excuse."""
 VIOLATIONS_SHOWN = 10
 
 
@@ -72,16 +72,16 @@ def judge_facts(
     checked: Sequence[CheckResult] = (),
     notes: Mapping[str, Sequence[NodeNote]] | None = None,
     *,
+    excuses: Mapping[str, Excuse | None] | None = None,
     interrupted: bool = False,
 ) -> Judgement:
     """Judge a run's crashes, outages and sanity checks, and combine the results with those of the checkers.
 
-    `checked` has the checkers' results for the run's history and for the nodes' `notes`.
+    `checked` has the checkers' results for the run's history and for the nodes' `notes`. `excuses` are by
+    checker, and are those that the facts alone don't show.
     """
     facts = parts.running_rules.with_what_clients_saw(facts) if facts.is_running_system else facts
-    checks = [_unless_excused(facts, check) for check in checked]
-    if facts.is_running_system:
-        checks = [parts.running_rules.unless_a_replica_lags(facts, check) for check in checks]
+    checks = [_result_of_checker(facts, check, (excuses or {}).get(check.checker)) for check in checked]
     exits = judge_exits(facts)
     checks = _with_crashes(facts, checks, exits.objections, interrupted=interrupted)
 
@@ -93,11 +93,7 @@ def judge_facts(
         all_sanity_checks.append(
             SanityCheck("final-phase-completed", held=not cut, observed=cut or "to its end")
         )
-        is_silence_explained = any(
-            check.checker in EXPLAINING_SILENCE and check.valid is False for check in checks
-        )
-        if not is_silence_explained:
-            checks += _check_recovery(facts, checks)
+        checks += _check_recovery(facts, checks)
     all_sanity_checks += final_reads_answered(facts)
     all_sanity_checks = [
         sanity_check
@@ -166,11 +162,25 @@ def _remarks_on_the_machine(facts: Facts, all_sanity_checks: Sequence[SanityChec
 
 
 def _check_recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
-    """Judge whether nodes, workers and keys work again after the faults. Return only what did not pass."""
-    # Excuses come before the choice. Otherwise an outage that has one would hide a later violation.
-    by_rule = {rule: apply_excuses(facts, found) for rule, found in _ask_rules(facts, checked).items()}
-    chosen = _choose(by_rule)
-    return [_result_of(name, "operations", objections) for name, objections in chosen.items() if objections]
+    """Judge whether nodes, workers and keys work again after the faults. Leave out what had no objection.
+
+    An outage doesn't count if clients that waited for longer were served. But that repeat must pass.
+    """
+    chosen: dict[str, Sequence[Objection]] = {}
+    if not any(check.checker in EXPLAINING_SILENCE and check.valid is False for check in checked):
+        # Excuses come before the choice. Otherwise an outage that has one would hide a later violation.
+        rules = _ask_rules(facts, checked).items()
+        chosen = _choose({rule: apply_excuses(facts, found) for rule, found in rules})
+    second_run = facts.second_run
+    by_design = may_refuse_by_design(facts)
+    standing = {
+        name: [] if second_run.withdraws(name) else apply_excuses(facts, objections, by_design)
+        for name, objections in chosen.items()
+        if objections
+    }
+    if second_run.doubt and not _violations(standing.get(RECOVERY, ())):
+        standing[RECOVERY] = [Doubt(Cause.DID_NOT_SERVE, second_run.doubt, steps.SETTLE)]
+    return [_result_of(name, "operations", objections, ONLY_SLOW) for name, objections in standing.items()]
 
 
 def _ask_rules(facts: Facts, checked: Sequence[CheckResult]) -> dict[str, Iterable[Finding]]:
@@ -192,11 +202,11 @@ def _choose(by_rule: Mapping[str, Sequence[Objection]]) -> dict[str, Sequence[Ob
     A node that serves nothing also refuses its keys, and either raises the rates. So the first says the most.
     """
     if outages := _violations(by_rule["nodes"]):
-        return {"recovery": outages[:1]}
+        return {RECOVERY: outages[:1]}
     nodes = by_rule["nodes"][:1]
     if _violations(by_rule["keys"]):
-        return {"recovery": nodes, "readable": by_rule["keys"]}
-    return {"recovery": [*nodes, *by_rule["rates"]] or by_rule["rest"], "readable": by_rule["keys"]}
+        return {RECOVERY: nodes, "readable": by_rule["keys"]}
+    return {RECOVERY: [*nodes, *by_rule["rates"]] or by_rule["rest"], "readable": by_rule["keys"]}
 
 
 def _violations(objections: Iterable[Objection]) -> list[Violation]:
@@ -206,7 +216,7 @@ def _violations(objections: Iterable[Objection]) -> list[Violation]:
 def _check_interrupted_run(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
     """Return an undecided check if an interrupted run had an outage, and no violation that explains it."""
     doubts = [] if any(check.valid is False for check in checked) else list(judge_cut_off(facts))
-    return [_result_of("recovery", "operations", doubts)] if doubts else []
+    return [_result_of(RECOVERY, "operations", doubts)] if doubts else []
 
 
 def _result_of(name: str, method: str, objections: Iterable[Objection], otherwise: str = "") -> CheckResult:
@@ -222,17 +232,17 @@ def _result_of(name: str, method: str, objections: Iterable[Objection], otherwis
     return doubt.as_result(name, method)
 
 
-def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
-    """Change a failed check of a late job or health check to UNKNOWN, if the delay has an excuse.
-
-    The excuses are the same as for an outage, such as an overloaded test machine. Other checks are returned
-    unchanged.
-    """
-    if check.checker not in RESTING_ON_SILENCE or not check.violations:
+def _result_of_checker(facts: Facts, check: CheckResult, excuse: Excuse | None) -> CheckResult:
+    """Return the result of a checker whose violations have been judged like those of any rule."""
+    if not check.violations:
         return check
-    last_job = max((ends[-1] for ends in facts.jobs.values()), default=0)
-    excuse = NOT_SKIPPED if facts.now < facts.horizon else None
-    (doubt,) = apply_excuses(facts, [Charge(check.violations[0], Silence(last_job, facts.now), excuse)])
-    if not isinstance(doubt, Doubt):
-        return check
-    return replace(doubt.as_result(check.checker, check.method), seconds=check.seconds)
+    if facts.is_running_system:
+        excuse = excuse or parts.running_rules.excuse_of_a_lagging_replica(facts, check.violations)
+    objections = apply_excuses(facts, findings_of_checker(facts, check), excuse)
+    if not (violations := _violations(objections)):
+        undecided = _result_of(check.checker, check.method, objections)
+        return replace(undecided, operations=check.operations, seconds=check.seconds)
+    reason = check.reason
+    for found, judged in zip(check.violations, violations, strict=True):
+        reason = reason.replace(found.summary, judged.summary)
+    return replace(check, reason=reason, violations=violations)

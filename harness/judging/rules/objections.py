@@ -52,6 +52,8 @@ class Excuse(NamedTuple):
     why: str
     step: Step | None = None
     """What the user can do about it, if that is not the usual step for its cause."""
+    headline: str = ""
+    """What a verdict opens with, if that is not the usual headline for its cause."""
 
 
 class Silence(NamedTuple):

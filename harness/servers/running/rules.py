@@ -29,7 +29,7 @@ from splitbrain.checkers.values import listed
 from ...judging.rules.attempts import Track, commonest_errors
 from ...judging.rules.excuses import excuse_of_the_rig
 from ...judging.rules.facts import Span
-from ...judging.rules.objections import Doubt, Silence
+from ...judging.rules.objections import Doubt, Excuse, Silence
 from ...judging.rules.shares import Share, chance_of_rise
 from ...judging.rules.thresholds import (
     ANSWERS_BESIDE_A_HANG,
@@ -47,7 +47,7 @@ from ...verdict import Cause
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from splitbrain.checkers.result import CheckResult
+    from splitbrain.checkers.result import CheckResult, Violation
 
     from ...faults.occurrence import FaultRecord
     from ...judging.rules.attempts import Attempt
@@ -124,28 +124,20 @@ def judge_endpoints(facts: Facts) -> Iterator[Doubt]:
         )
 
 
-def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
-    """Return `check`, made unknown if all its violations may be just a lagging replica of a running system.
+def excuse_of_a_lagging_replica(facts: Facts, violations: Sequence[Violation]) -> Excuse | None:
+    """Return an excuse if all the violations of a check may be just a replica that lags.
 
     That is the case for a set that is complete on some endpoint. A running system makes no claim about how
     soon all its endpoints catch up.
     """
-    if not (
-        facts.is_running_system
-        and check.violations
-        and all(each.evidence.get("lags") for each in check.violations)
-    ):
-        return check
-    reason = f"A replica lags, and had not caught up after {facts.system.recovery:g} s. {check.reason}"
-    wait = Step("wait for longer", options=("--recovery", f"{3 * facts.system.recovery:g}"))
-    return replace(
-        check,
-        valid="unknown",
-        reason=reason,
-        violations=(),
-        certificate=None,
-        cause=Cause.NOT_DECIDED,
-        steps=[wait],
+    if not all(violation.evidence.get("lags") for violation in violations):
+        return None
+    recovery = facts.system.recovery
+    return Excuse(
+        Cause.NOT_DECIDED,
+        "a running system may take longer to catch up",
+        Step("wait for longer", options=("--recovery", f"{3 * recovery:g}")),
+        headline=f"A replica lags, and had not caught up after {recovery:g} s.",
     )
 
 

@@ -20,7 +20,7 @@ from ...judging.context import first_seen
 from ...judging.gather import history_of_workload
 from ...judging.judge import DEFAULT_TIMEOUT
 from ...judging.outage_context import is_about_service
-from ...judging.rules.judgement import RESTING_ON_SILENCE
+from ...judging.rules.of_checkers import RESTING_ON_SILENCE
 from ...report.run_page import write_report
 from ...runner.prepare import prepare_again
 from ...runner.signals import passing_interrupts_on
