@@ -45,7 +45,6 @@ from typing import TYPE_CHECKING, Any
 
 from .client import Requests
 from .contract import Client, Complete, Json
-from .earlier_names import renamed_class
 from .errors import ABORT, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, TEMPORARILY_UNAVAILABLE
 from .heartbeats import Heartbeats
 from .invariant import Invariant, Outgoing
@@ -53,6 +52,7 @@ from .key_value import KeyValueMachine, KeyValueRequests
 from .node import Node, Request
 from .program import Program
 from .properties import Broken, Property, Run
+from .renamed import refuse_class
 from .same_state import SameState
 from .system import Bug, Leader, NotePattern, System
 from .topology import Role, Up, is_majority
@@ -111,4 +111,4 @@ if not TYPE_CHECKING:  # or a type checker would accept any misspelt name
         """Import these classes on first use: every node loads this module, and few need them."""
         if name in ("Library", "Lockstep", "Service"):
             return getattr(import_module(f"{__name__}.{name.lower()}"), name)
-        return renamed_class(__name__, name)
+        return refuse_class(__name__, name)

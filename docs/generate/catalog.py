@@ -22,7 +22,6 @@ from splitbrain.sanity_checks import SANITY_CHECKS
 from splitbrain.servers.faults.lookup import faults_of_servers
 from splitbrain.spec.resolve import CONSISTENCY
 from splitbrain.spec.workload_options import defaults_of
-from splitbrain.systems.earlier_names import attribute_of
 from splitbrain.workloads import values
 
 from . import requests
@@ -113,7 +112,7 @@ def _claims(system: Any) -> str:
     """Return what a system claims, from the attributes that the judge reads."""
     properties = [
         name if name in CONSISTENCY else registry.find("promises", name, beside=system).value.name
-        for name in attribute_of(system, "checked_properties")
+        for name in system.checked_properties
     ]
     if system.membership or system.placement:
         properties.append(administration.CHECK)
@@ -193,7 +192,7 @@ def _workloads() -> str:
         facts = {
             "operations": code((*workload.functions, *workload.other_functions)),
             "model": f"[`{workload.model}`](models.md)" if workload.model else "",
-            "properties": code((*attribute_of(workload, "checked_properties"), *workload.usual_promises)),
+            "properties": code((*workload.checked_properties, *workload.usual_promises)),
             "what it can't show": workload.cannot_show,
             "options": _defaults(defaults_of(workload)),
             "details": workload.__doc__,

@@ -21,7 +21,6 @@ from splitbrain.servers.sessions import IGNORE_WRITE_RESULTS, WRITES, Session
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.options import RunOptions
 from splitbrain.systems import KeyValueRequests, Requests
-from splitbrain.systems.earlier_names import attribute_of
 from splitbrain.systems.key_value import REQUESTS
 from splitbrain.systems.service.system import ServiceRequests
 from tests.workloads.reach.cases import CORRECT
@@ -194,7 +193,7 @@ def section(name: str, workload: Any) -> list[str]:
     rows = [row for example in examples(name) for row in _rows(name, workload, example)]
     needs_client = not isinstance(client_of_nodes(workload), KeyValueRequests)
     remarks = ["A system of nodes needs `client = Requests()`."] if needs_client else []
-    if not (workload.model or attribute_of(workload, "checked_properties")):
+    if not (workload.model or workload.checked_properties):
         remarks.append(_on_properties(name))
     if any(each.f == "read" and each.value is not None for each in examples(name)):
         remarks.append("A service's `read` names no accounts, so it has to answer with all of that bank.")

@@ -12,8 +12,8 @@ from ..backends.capabilities import is_simulated
 from ..backends.netns.network import become_root
 from ..errors import UsageError
 from ..execute import describe, execute_run
+from ..judging.repeats.longer_faults import long_enough_for_a_proof
 from ..report.run_progress import Bounds, RunLine, RunState
-from ..runner.longer_faults import long_enough_for_a_proof
 from ..runner.prepare import Prepared, prepare
 from ..runner.signals import passing_interrupts_on
 from ..simulation.programs import check_simulable_programs

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import CheckResult, Violation
 
+    from ..spec.record import RunRecord
     from ..store.directory import RunDirectory
     from ..verdict import SanityCheck
 
@@ -28,7 +29,11 @@ class StoredRun(FinishedRun):
     """What was read from a run's directory."""
 
     directory: RunDirectory
-    ignored_flags: tuple[str, ...] = ()
+    record: RunRecord
+    damaged: list[str] = field(default_factory=list)
+    """How files differ from the record. That fails a sanity check."""
+    edited: str = ""
+    """The name of a file that was edited, which also voids violations."""
 
 
 @dataclass

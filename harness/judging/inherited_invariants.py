@@ -20,13 +20,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from splitbrain.systems.earlier_names import attribute_of, definition_of
 from splitbrain.systems.invariant import OfQuorums, name_of
 
 from ..backends.sim.invariant_records import Checking
 from ..faults.kinds.process import Blackout, PowerCut, StrictPowerCut
 from ..faults.targets import split_aim
-from ..plugins.source_files import is_ours
+from ..plugins.source_files import defining_class, is_ours
 
 if TYPE_CHECKING:
     from splitbrain.systems.invariant import Invariant
@@ -50,15 +49,15 @@ def checking_of(system: type[System], invariant: type[Invariant]) -> Checking:
 
 def invariants_of(system: type[System]) -> list[type[Invariant]]:
     """Return the invariants of all roles of a system, each once."""
-    lists = (attribute_of(role.node, "checked_invariants") for role in system.roles.values())
+    lists = (getattr(role.node, "checked_invariants", ()) for role in system.roles.values())
     return list(dict.fromkeys(invariant for listed in lists for invariant in listed))
 
 
 def listed_by_the_user(system: type[System]) -> list[type[Invariant]]:
     """Return the invariants that a class of the user's lists, unlike those that the nodes only inherit."""
-    invariants = []
+    invariants: list[type[Invariant]] = []
     for role in system.roles.values():
-        place, _ = definition_of(role.node, "checked_invariants") or (None, "")
-        if isinstance(place, type) and not is_ours(place):
-            invariants += attribute_of(role.node, "checked_invariants")
+        place = defining_class(role.node, "checked_invariants")
+        if place is not None and not is_ours(place):
+            invariants += getattr(role.node, "checked_invariants", ())
     return invariants

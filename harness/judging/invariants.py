@@ -16,7 +16,6 @@ from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import Caveat
 from splitbrain.systems.claims import lost_claims_in_words
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.earlier_names import attribute_of
 from splitbrain.systems.invariant import name_of
 
 from ..plugins.source_files import is_ours
@@ -78,7 +77,7 @@ def remarks_on_unchecked(system: type[System], records: Sequence[InvariantRecord
     kept = (
         invariant
         for role in system.roles.values()
-        for invariant in attribute_of(role.node, "checked_invariants")
+        for invariant in getattr(role.node, "checked_invariants", ())
     )
     if not records and any(
         not is_ours(invariant) and name_of(invariant) not in system.skipped_invariants for invariant in kept

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from splitbrain.checkers.isolation.level_names import BETWEEN, LevelError, level_named
 from splitbrain.checkers.isolation.levels import CAUSAL, DEFAULT, SESSIONS
-from splitbrain.systems.earlier_names import attribute_of
 from splitbrain.systems.program import SIMULATION_SETTINGS, SIMULATION_VARIATIONS, Program
 from splitbrain.systems.system import System, system_of
 from splitbrain.systems.topology import Role, Up
@@ -81,7 +80,7 @@ class ProgramSystem(System):
         levels = (
             _levels(settings["consistency"])
             if issubclass(workload, TxnListAppend)
-            else attribute_of(cls, "checked_properties")
+            else cls.checked_properties
         )
         options = {name: settings[name] for name in workload.options if name in settings}
         defaults = {

@@ -3,6 +3,8 @@
 Those releases kept the trace of every seed, so each change to the clients or to the phases had a field that
 switched it on. A case now runs with today's clients and phases, and those fields are dropped. A spec stands
 in `run.json`, in a replay file, and in the code of a `Case`.
+
+The description of a server, in its TOML file, has one renamed key.
 """
 
 from __future__ import annotations
@@ -70,3 +72,10 @@ def _outlasting_its_patience(old: dict[str, Any]) -> dict[str, Any]:
             if old.get("on", "sim") == "sim" and patience > recovery:
                 return {"plan": {**old["plan"], "recovery": patience}}
     return {}
+
+
+def current_description(document: dict[str, Any]) -> dict[str, Any]:
+    """Return a server's TOML file with today's key for its properties. With both keys, the old is refused."""
+    if "checked_properties" in document:
+        return document
+    return {"checked_properties" if key == "promises" else key: value for key, value in document.items()}

@@ -40,7 +40,7 @@ from ..errors import UsageError
 from ..support.state import state_folder
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 P = ParamSpec("P")
 REMEMBERED = "allowed-code"
@@ -139,6 +139,17 @@ class Guard:
             self._foreign.add(root)
             _ignore_compiled_files()
         self._remember(digests)
+
+    def allow_migrated(self, folder: Path, copy: Path, migrated: Mapping[str, bytes]) -> bool:
+        """Allow the `copy` of a run's code if the originals in `folder` of its `migrated` files are."""
+        self._remembered |= _remembered()
+        if self._is_named(folder):
+            self._named.add(copy.resolve())
+            self._foreign.add(copy.resolve())
+        elif not all(digest(folder / path) in self._remembered for path in migrated):
+            return False
+        self._remember({_sha256(source): copy / path for path, source in migrated.items()})
+        return True
 
     def admit_program(self, file: Path, arguments: Sequence[str]) -> None:
         """Raise `UsageError` unless an executable may be run with `arguments`, and remember it as allowed.
@@ -373,6 +384,12 @@ def allow(path: Path) -> None:
             return
         raise UsageError(f"{OPTION}: {path} does not exist.")
     _if_guarded(Guard.name)(path)
+
+
+def allow_migrated(folder: Path, copy: Path, migrated: Mapping[str, bytes]) -> bool:
+    """Pass the user's trust in a run's code on to its migrated copy. Return False if there is none."""
+    found = _GUARD.get()
+    return found is None or found.allow_migrated(folder, copy, migrated)
 
 
 def allowed_urls() -> list[str]:

@@ -33,6 +33,11 @@ def source_of(value: type) -> str:
         return f"<{value.__module__}>"
 
 
+def defining_class(owner: type, attribute: str) -> type | None:
+    """Return the class from which `owner` has an attribute, which may be `owner` itself."""
+    return next((each for each in owner.__mro__ if attribute in vars(each)), None)
+
+
 def declaring(owner: type, reference: str) -> type:
     """Return the class beside whose file a relative reference, such as "./promises.py:Mine", is meant.
 

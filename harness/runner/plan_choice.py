@@ -34,6 +34,7 @@ from ..faults.rooms import rooms_of
 from ..faults.scenes.planner import Abilities, Planner
 from ..faults.steering import Timing, read_steering
 from ..faults.targets import Cluster, split_aim
+from ..judging.repeats.longer_faults import SLACK_SECONDS
 from ..judging.rules.facts import EXACT, MEASURED, claims_to_serve
 from ..plugins import registry
 from ..plugins.source_files import source_of
@@ -42,7 +43,6 @@ from ..spec.resolve import resolve
 from ..store.directory import RunDirectory, is_run
 from ..support.server_settings import UPGRADE_TO
 from .deployment import may_mount
-from .longer_faults import SLACK_SECONDS
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

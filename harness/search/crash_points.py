@@ -20,9 +20,9 @@ from ..backends.sim.environment import Disk, Environment, Network
 from ..backends.sim.overrides import CrashPoint
 from ..faults.plan import Plan
 from ..judging.conclusion.tally import Tally
-from ..simulation.check_case import assess
+from ..judging.repeats.requests import OF_A_RUN, OF_A_SEARCH
+from ..simulation.check_case import assess, settle
 from ..simulation.determinism import HASH_SEEDS, compare_traces
-from ..simulation.follow_up import settle
 from ..simulation.run_result import result_of
 from ..simulation.simulate import simulate
 from ..spec.resolve import Resolved, resolve
@@ -146,10 +146,7 @@ def crash_at(case: RunSpec, resolved: Resolved, point: CrashPoint, *, follows_up
     With `follows_up`, a run with a suspected outage is repeated for longer, to prove or clear the outage.
     """
     outcome = simulate(replace(case, crash_points=(*case.crash_points, point)), resolved)
-    if follows_up:
-        outcome, assessment, _ = settle(resolved, outcome)
-    else:
-        assessment = assess(resolved, outcome)
+    outcome, assessment, *_ = settle(resolved, outcome, OF_A_SEARCH if follows_up else OF_A_RUN)
     summary = assessment.violations[0].summary if assessment.kinds else ""
     return Crash(
         point, assessment.kinds, summary, result_of(resolved, outcome, assessment, case.seed), outcome.case

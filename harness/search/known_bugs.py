@@ -40,8 +40,8 @@ from typing import TYPE_CHECKING
 from msgspec import structs
 
 from ..errors import HarnessError, UndecidedError, UsageError
+from ..judging.repeats.known_faults import without_faults
 from ..simulation.check_case import assess
-from ..simulation.edits import without_faults
 from ..simulation.repetition import repeat
 from ..simulation.replay_file import read_replay
 from ..simulation.simulate import simulate

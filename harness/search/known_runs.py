@@ -2,7 +2,7 @@
 
 For each configuration of a known finding, its newest run is repeated without each fault that the bug needs. A
 failure of such a control is stored like any other, and so is a finding. In simulation, the marked seeds are
-repeated too (`marked_seeds.py`). A running system gets no run that its owner has not planned.
+repeated too (`marked_seeds.py`).
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from ..backends.capabilities import is_simulated
 from ..backends.netns.network import become_root
 from ..errors import HarnessError, UndecidedError, UsageError
 from ..judging.conclusion.suspicions import has_outage
+from ..judging.repeats.known_faults import milder_cases
 from ..runner.prepare import prepare_again
 from ..runner.run import execute
 from ..runner.signals import passing_interrupts_on
-from ..simulation.edits import without_faults
-from ..simulation.follow_up import settle
+from ..simulation.check_case import settle
 from ..simulation.simulate import simulate
 from ..simulation.stored_run import keep_case
 from ..spec.record import read_record
@@ -72,11 +72,9 @@ def doubts_about_known_run(
         return
     try:
         spec = read_record(RunDirectory(store / run)).spec
-        for need in scope.needs or ():
-            milder = without_faults(spec, need)
-            if milder.faults != spec.faults and not spec.endpoints and not spec.scenario:
-                tell(f"Repeating {store / run} without {' or '.join(need)}, which {finding} needs.")
-                yield from filter(None, [_control(milder, store)])
+        for need, milder in milder_cases(spec, scope.needs or ()):
+            tell(f"Repeating {store / run} without {' or '.join(need)}, which {finding} needs.")
+            yield from filter(None, [_control(milder, store)])
         if is_simulated(spec.on):
             seeds = MarkedSeeds.of(finding, marks, spec.system, spec.workload, spec.settings)
             if seeds.stored:
@@ -90,7 +88,7 @@ def _control(spec: RunSpec, store: Path) -> str:
     now = datetime.now(UTC)
     if is_simulated(spec.on):
         resolved = resolve(spec)
-        outcome, assessment, _ = settle(resolved, simulate(spec, resolved))
+        outcome, assessment, *_ = settle(resolved, simulate(spec, resolved))
         if assessment.violations:
             keep_case(outcome.case, store, now)
         elif assessment.outage:

@@ -5,8 +5,10 @@
 
 from __future__ import annotations
 
+import dataclasses
 from dataclasses import dataclass, field
-from itertools import chain
+from itertools import chain, islice
+from random import Random
 from typing import TYPE_CHECKING, Any
 from zlib import crc32
 
@@ -22,16 +24,16 @@ from ..errors import HarnessError, UndecidedError, UsageError
 from ..faults.kinds.process import CrashStop
 from ..judging.conclusion.suspicions import has_outage
 from ..judging.remarks.longest_outage import longest_outage
-from ..simulation.check_case import assess
+from ..judging.repeats.known_faults import without_faults
+from ..judging.repeats.requests import OF_A_SEARCH
+from ..simulation.check_case import assess, settle, with_faults_of
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
-from ..simulation.edits import without_faults
-from ..simulation.follow_up import JudgedRun, nth_follow_up, recurrences, settle, with_faults_of
 from ..simulation.run_result import result_of
 from ..simulation.simulate import SimulatedOutcome, simulate
 from ..store.findings.configuration import configuration_of
 from ..store.findings.known import NO_MARKS, Marks
-from ..store.run_journals import RunResult
+from ..store.run_journals import MANY_RECURRENCES, REPEATS, RunResult
 from ..support.internal_errors import internal_error
 from ..verdict import Cause
 from .extent import has_telling_states, states_of
@@ -45,7 +47,11 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.system import NotePattern
 
+    from ..judging.assessment import Assessment
+    from ..judging.repeats.requests import Budget, JudgedRun
+    from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
+    from ..store.findings.scope import Need
 
 SAMPLE = 16
 """Coverage of the nodes' methods is measured in one of this many runs, since that doubles a run's time."""
@@ -96,8 +102,9 @@ class Task:
         """
         covered = self.sample > 0 and number % self.sample == 0
         try:
-            run = replace(self._result(space, case, patterns, covered=covered), seed=number)
-            return worst_of(run, self._further_results(space, patterns, number), self.marks)
+            run, _ = summarise(space, case, patterns, covered=covered, marks=self.marks)
+            further = self._further_results(space, patterns, number)
+            return worst_of(replace(run, seed=number), further, self.marks)
         except StuckError as error:
             return RunResult(system=space.described.name, seed=number, started="", reason=str(error))
         except (UsageError, UndecidedError, HarnessError, MemoryError):
@@ -112,33 +119,15 @@ class Task:
                 causes=(Cause.HARNESS_ERROR.value,),
             )
 
-    def _result(
-        self, space: Space, case: RunSpec, patterns: Mapping[str, NotePattern], *, covered: bool = False
-    ) -> RunResult:
-        """Simulate and judge a case, and make sure that a known finding does not hide a new bug in it.
-
-        If the run seems to show a known finding, the case is run again without the faults which that finding
-        needs. If that run has a finding that is not known, its result is returned instead.
-        """
-        run = summarise(space, case, patterns, covered=covered, marks=self.marks)[0]
-        for finding in filter(self.marks.is_known, run.findings):
-            scope = self.marks.scope_of(finding)
-            if scope:
-                for need in scope.needs or ():
-                    if (milder := without_faults(case, need)).faults == case.faults:
-                        continue  # a hand-written scope may name a fault that is no group
-                    other = self._result(space, milder, patterns)
-                    if not all(map(self.marks.is_known, other.findings)):
-                        return replace(other, without=(*need, *other.without))
-        return run
-
     def _further_results(
         self, space: Space, patterns: Mapping[str, NotePattern], seed: int
     ) -> Iterator[RunResult]:
         if has_chase(space, seed):
-            yield replace(self._result(space, draw_chase(space, seed), patterns), chased=True)
+            run, _ = summarise(space, draw_chase(space, seed), patterns, marks=self.marks)
+            yield replace(run, chased=True)
         for number, case in enumerate(extra_cases(space, seed)):
-            yield replace(self._result(space, case, patterns), extra_case=number)
+            run, _ = summarise(space, case, patterns, marks=self.marks)
+            yield replace(run, extra_case=number)
 
 
 def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> RunResult:
@@ -187,7 +176,12 @@ def case_of(space: Space, run: RunResult) -> RunSpec:
         case = extra_cases(space, run.seed)[run.extra_case]
     if run.without:
         case = without_faults(case, run.without)
-    return nth_follow_up(case, space.resolve(case), run.follow_ups, knows_control=run.knows_control)
+    if not (run.follow_ups or run.knows_control):
+        return case
+    # Each repeat depends on the run before it. And a follow-up may have counted because of a known finding.
+    budget = dataclasses.replace(OF_A_SEARCH, is_known=lambda _run: run.follow_ups > 0)
+    resolved = space.resolve(case)
+    return settle(resolved, simulate(case, resolved), budget).outcome.case
 
 
 @collection_rare()
@@ -201,7 +195,8 @@ def summarise(
 ) -> tuple[RunResult, SimulatedOutcome]:
     """Simulate and judge a case, and return its result and outcome.
 
-    An unproved outage is tested in longer runs, and a violation is confirmed by running the case again.
+    The result may be that of a repeat (`judging/repeats/`). A violation is confirmed by running its case
+    again.
 
     The result follows from the case alone, so it has no time in `started`.
 
@@ -218,16 +213,7 @@ def summarise(
     except HarnessError as error:
         raise type(error)(f"seed {case.seed}: {error}") from error
 
-    settings = configuration_of(resolved.system, case.settings)
-
-    def findings_in(judged: JudgedRun) -> tuple[str, ...]:
-        violations = judged.assessment.violations
-        findings = marks.findings_in(resolved.system.name, violations, judged.outcome.case.faults, settings)
-        return tuple(finding.id for finding in findings)
-
-    decisive = settle(
-        resolved, outcome, is_known=lambda judged: all(map(marks.is_known, findings_in(judged)))
-    )
+    decisive = settle(resolved, outcome, _budget_with(marks))
     assessment = decisive.assessment
     decisive_case = decisive.outcome.case
     resolved = with_faults_of(decisive_case, resolved)
@@ -237,15 +223,17 @@ def summarise(
     }:
         run = replace(run, verdict="unknown", repeated=False)
     if run.verdict == "invalid":
-        run = replace(run, findings=findings_in(decisive), bugs=case.bugs).with_doubts(assessment.doubts)
+        run = replace(run, findings=_findings(marks, assessment, decisive_case)).with_doubts(
+            assessment.doubts
+        )
     elif run.verdict == "valid" and assessment.cleared and not assessment.is_explained:
         run = replace(run, cleared_outage=assessment.cleared, recurrences=recurrences(resolved, case))
     elif run.verdict == "valid" and assessment.cleared:
         # It counts as lasting the whole run, so that a pass names it before one that a fault explains.
         sentence = f"{assessment.cleared} A longer run with the same faults passed"
         run = replace(run, excused_outage=(decisive.outcome.ended / SECOND, sentence))
-    elif run.verdict == "valid" and assessment.judgement is not None:
-        outage = longest_outage(assessment.judgement.facts)
+    elif run.verdict == "valid":
+        outage = longest_outage(assessment.facts)
         run = replace(run, excused_outage=(outage["seconds"], outage["brief"]) if outage else None)
     states = states_of(outcome) if has_telling_states(outcome) else ()
     run = replace(
@@ -259,11 +247,43 @@ def summarise(
         nodes=len(case.members),
         states=tuple(sorted(crc32(repr(state).encode()) for state in states)),
         faults=tuple(sorted(decisive_case.faults)),
+        without=decisive.without,
         follow_ups=decisive.number,
         knows_control=bool(decisive_case.control),
-        settings=settings,
+        settings=configuration_of(resolved.system, case.settings),
     )
     return marks.with_outage_named(run), outcome
+
+
+def _findings(marks: Marks, assessment: Assessment, case: RunSpec) -> tuple[str, ...]:
+    system = assessment.facts.system
+    settings = configuration_of(system, case.settings)
+    findings = marks.findings_in(system.name, assessment.violations, case.faults, settings)
+    return tuple(finding.id for finding in findings)
+
+
+def _budget_with(marks: Marks) -> Budget:
+    """Return the budget of a search that has these known findings, behind which no new bug may hide."""
+
+    def is_known(run: JudgedRun) -> bool:
+        return all(map(marks.is_known, _findings(marks, run.assessment, run.made.case)))
+
+    def needs(run: JudgedRun) -> list[Need]:
+        scopes = map(marks.scope_of, _findings(marks, run.assessment, run.made.case))
+        return [need for scope in scopes if scope for need in scope.needs or ()]
+
+    return dataclasses.replace(OF_A_SEARCH, is_known=is_known, needs=needs)
+
+
+def recurrences(resolved: Resolved, case: RunSpec) -> int:
+    """Return in how many of `REPEATS` runs of a case with other seeds an outage comes again.
+
+    The count stops at `MANY_RECURRENCES`.
+    """
+    seeds = Random(f"{case.seed}/repeats").sample(range(2**31), REPEATS)
+    runs = (settle(resolved, simulate(replace(case, seed=seed), resolved)).assessment for seed in seeds)
+    late = (run for run in runs if run.kinds or run.outage or (run.cleared and not run.is_explained))
+    return len(list(islice(late, MANY_RECURRENCES)))
 
 
 def repeats(task: Task, seed: int, hash_seeds: Sequence[str] = HASH_SEEDS[:1]) -> Divergence | None:

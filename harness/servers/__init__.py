@@ -60,7 +60,7 @@ in `clients_use`.
 from functools import partial
 from typing import TYPE_CHECKING
 
-from splitbrain.systems.earlier_names import renamed_class
+from splitbrain.systems.renamed import refuse_class
 
 from ..judging.known_symptoms import KnownSymptom
 from .adapter import Aborted, Failed, ServerNode, Servers, maintenance
@@ -81,4 +81,4 @@ __all__ = [
 ]
 
 if not TYPE_CHECKING:  # or a type checker would accept any misspelt name
-    __getattr__ = partial(renamed_class, __name__)
+    __getattr__ = partial(refuse_class, __name__)

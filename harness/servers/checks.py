@@ -91,9 +91,7 @@ FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
         "a role or a tuple of roles",
         lambda value: value is None or isinstance(value, str) or _are_texts(value),
     ),
-    **dict.fromkeys(
-        ("path", "tolerates", "checked_properties", "promises", "skipped_gates", "spares"), _TEXTS
-    ),
+    **dict.fromkeys(("path", "tolerates", "checked_properties", "skipped_gates", "spares"), _TEXTS),
     **dict.fromkeys(("startup", "recovery", "stop_grace", "max_staleness"), _SECONDS),
     **dict.fromkeys(("packages", "settings", "variations", "defaults"), _TABLE),
     "other_sizes": (

@@ -16,13 +16,15 @@ from ..faults.base import not_promised
 from ..faults.plan import validate_plan
 from ..judging.context import context_of
 from ..judging.remarks.hints import other_size
+from ..judging.repeats.requests import OF_A_RUN
 from ..spec.resolve import Resolved, resolve
+from ..spec.run_spec import with_faults
 from ..support.hash_seed import SETTING, hash_seed_of, is_pinned
 from ..support.python import PYTHON, other_python
 from ..verdict import Verdict, conclude
-from .check_case import Assessment, assess
+from .check_case import assess, settle
 from .compatibility import compare, effects_of
-from .edits import as_played, with_faults
+from .edits import as_played
 from .programs import with_hash_seed
 from .recorded_scenario import scenario_of
 from .replay_file import Expectation, Replay
@@ -31,6 +33,7 @@ from .simulate import SimulatedOutcome, simulate
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ..judging.assessment import Assessment
     from ..spec.run_spec import RunSpec
 
 NOTHING = "Nothing broke."
@@ -187,7 +190,8 @@ def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition
     remarks += [
         f"In this run no node did `{named.effect}`, which {named.by} names." for named in mismatch.unused
     ]
-    return Repetition(case, outcome, assess(resolved, outcome), same, remarks)
+    outcome, assessment, *_ = settle(resolved, outcome, OF_A_RUN)
+    return Repetition(outcome.case, outcome, assessment, same, remarks)
 
 
 def other_release(release: str) -> str:

@@ -12,8 +12,8 @@ from ..runner.interpreter import NEMESIS
 from ..store.run_journals import RunResult
 
 if TYPE_CHECKING:
+    from ..judging.assessment import Assessment
     from ..spec.resolve import Resolved
-    from .check_case import Assessment
     from .simulate import SimulatedOutcome
 
 
@@ -46,7 +46,7 @@ def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessm
 
 def _checks_off(assessment: Assessment) -> tuple[str, ...]:
     """Return the checks that were off in a run of a search. Its other runs do interrupt threads."""
-    clauses = assessment.judgement.facts.checks_off if assessment.judgement else ()
+    clauses = assessment.facts.checks_off
     return tuple(clause for clause in clauses if clause != THREAD_SWITCHES)
 
 

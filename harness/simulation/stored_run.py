@@ -24,23 +24,18 @@ from splitbrain.histories import Journal
 from splitbrain.histories.gc_pause import collection_rare
 
 from ..backends.sim.environment import EVEN, USUAL
-from ..judging.controls import NEEDS_CONTROL
-from ..judging.judge import judge, keep_verdict
 from ..judging.live_check import LiveChecker
-from ..judging.second_runs import SecondRun
-from ..runner.control_run import WHY_A_CONTROL
+from ..judging.repeats.requests import EVIDENCE, OF_THIS_RUN, QUICK_TIMEOUT
 from ..runner.prepare import Prepared, prepare_again
+from ..runner.repeats import judge_with_repeats, stored_run
 from ..runner.run import begin_record, first_crash
 from ..runner.signals import interrupts, with_its_signal
 from ..spec.reach import Reach
 from ..spec.record import RunRecord, finish
-from ..spec.resolve import resolve
-from ..store.directory import withdraw
 from ..store.recognise import REPLAY
 from ..support.slow_steps import slow_step
-from .control_run import case_to_repeat, simulate_control
-from .determinism import HASH_SEEDS, Divergence, compare_traces, needs_repeat
-from .longer_timeouts import CHECK_TIMEOUT, repeat_with_longer_timeouts
+from .check_case import SimulatedRun
+from .determinism import HASH_SEEDS, compare_traces, needs_repeat
 from .programs import check_simulable_programs, with_hash_seed
 from .repetition import Known, recorded
 from .replay_file import write_replay
@@ -54,7 +49,9 @@ if TYPE_CHECKING:
     from splitbrain.systems.properties import NodeNote
 
     from ..backends.sim.trace import Keep
+    from ..judging.repeats.requests import MadeRun, Request
     from ..runner.loop import Watcher
+    from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
     from ..verdict import Verdict
@@ -84,7 +81,35 @@ def execute_simulated(
     # EVEN, the default, has fixed latencies. Unless the case lists its operations, let them vary.
     if case.environment == EVEN and case.operations is None:
         case = replace(case, environment=USUAL)
-    directory, written = begin_record(dataclasses.replace(prepared, spec=case), store, started)
+    stored: dict[Path, SimulatedRun] = {}
+
+    def simulate_and_store(case: RunSpec) -> MadeRun:
+        directory, record = begin_record(dataclasses.replace(prepared, spec=case), store, started)
+        outcome, details = _simulate_twice(case, prepared, watch, fail_fast=fail_fast)
+        stored[directory.path] = _keep(directory, record, outcome, **details)
+        return stored[directory.path]
+
+    def make(request: Request) -> MadeRun:
+        is_evidence = request.purpose in EVIDENCE
+        return _evidence(request, resolved) if is_evidence else simulate_and_store(request.case)
+
+    verdict, directory = judge_with_repeats(simulate_and_store(case), make)
+    made = stored[directory.path]
+    if verdict.valid is False and made.run.outcome.divergence is None:
+        with slow_step("writing the replay file"):
+            known = Known(made.outcome, tuple(violation.kind for violation in verdict.violations))
+            write_replay(directory.path / REPLAY, recorded(made.case, known=known)[0])
+    return verdict, directory
+
+
+def _simulate_twice(
+    case: RunSpec, prepared: Prepared, watch: Watcher, *, fail_fast: bool
+) -> tuple[SimulatedOutcome, dict[str, Any]]:
+    """Simulate a case here and, if it has a user's code, in another process.
+
+    Return its outcome, and the fields of its record that say how it stopped and whether it repeats.
+    """
+    resolved = prepared.resolved
     with interrupts() as interrupted:
         # `compare_traces` calls `here` once, which leaves its outcome and any early violation in these lists.
         outcomes: list[SimulatedOutcome] = []
@@ -109,18 +134,20 @@ def execute_simulated(
             case, resolved, hash_seeds=hash_seeds, here=here, second_run_lines=SECOND_RUN_LINES
         )
     stopped = found[0] if found else first_crash(outcomes[0].exits) if fail_fast else None
-    verdict, better_case = _keep(
-        directory, written, outcomes[0], stopped, divergence, is_repeated=is_repeated
-    )
-    if better_case and verdict.valid is not False:
-        withdraw(directory)
-        repeat = dataclasses.replace(prepared, spec=better_case)
-        return execute_simulated(repeat, store, started, watch, fail_fast=fail_fast)
-    if verdict.valid is False and divergence is None:
-        with slow_step("writing the replay file"):
-            known = Known(outcomes[0], tuple(violation.kind for violation in verdict.violations))
-            write_replay(directory.path / REPLAY, recorded(case, known=known)[0])
-    return verdict, directory
+    return outcomes[0], {
+        "stopped": stopped,
+        "divergence": None if divergence is None else divergence.sentence(),
+        "unrepeated": not is_repeated or UNSET,
+    }
+
+
+def _evidence(request: Request, resolved: Resolved) -> MadeRun:
+    """Simulate a run that only tells how to judge another, and is not stored."""
+    with interrupts() as interrupted:
+        outcome = simulate(request.case, resolved, interrupted=interrupted)
+        if interrupted():
+            raise KeyboardInterrupt
+    return SimulatedRun.of(outcome, resolved)
 
 
 def keep_case(
@@ -137,14 +164,14 @@ def keep_case(
     prepared = dataclasses.replace(prepare_again(replayed.case), repeats=repeats)
     directory, written = begin_record(prepared, store, started)
     write_replay(directory.path / REPLAY, replayed)
-    verdict, _ = _keep(directory, written, outcome)
-    return verdict, directory
+    made = _keep(directory, written, outcome, unrepeated=True)
+    return judge_with_repeats(made, lambda request: _evidence(request, prepared.resolved), OF_THIS_RUN)
 
 
 def _violation_detected(prepared: Prepared, found: list[str]) -> Callable[[Lines, Mapping[str, Any]], bool]:
     """Return a callback that checks the run so far, and appends a violation's summary to `found`."""
     resolved = prepared.resolved
-    examiner = LiveChecker(resolved, resolved.members(prepared.spec), timeout=CHECK_TIMEOUT)
+    examiner = LiveChecker(resolved, resolved.members(prepared.spec), timeout=QUICK_TIMEOUT)
     taken = 0
 
     def enough(history: Lines, notes: Mapping[str, Any]) -> bool:
@@ -186,19 +213,9 @@ def _line_of(note: NodeNote) -> bytes:
 
 
 def _keep(
-    directory: RunDirectory,
-    record: RunRecord,
-    outcome: SimulatedOutcome,
-    stopped: str | None = None,
-    divergence: Divergence | None = None,
-    *,
-    is_repeated: bool = False,
-) -> tuple[Verdict, RunSpec | None]:
-    """Write the files of a simulated run, complete its record, and return the verdict on those files.
-
-    The run may be repeated without faults, and with longer client timeouts. If that leads to a case which
-    tells more than this one, that case is returned too.
-    """
+    directory: RunDirectory, record: RunRecord, outcome: SimulatedOutcome, **details: Any
+) -> SimulatedRun:
+    """Write the files of a simulated run, complete its record with some `details`, and read it back."""
     with slow_step("storing the run"):
         write_files(directory, outcome)
     reach = tuple(
@@ -207,33 +224,11 @@ def _keep(
     )
     recorded = replace(
         outcome.as_recorded(),
-        stopped=stopped,
         reach=reach,
         mishaps=outcome.mishaps,
         trace=None if outcome.trace is None else outcome.trace.digest(),
-        divergence=None if divergence is None else divergence.sentence(),
-        unrepeated=not is_repeated or UNSET,
+        **details,
     )
     finish(directory, record, with_its_signal(recorded))
-    verdict = judge(directory)
-    resolved = resolve(record.spec)
-    second_run = SecondRun()
-    if NEEDS_CONTROL in (verdict.context or {}):
-        with slow_step(WHY_A_CONTROL):
-            second_run = simulate_control(outcome, resolved)
-        second_run.keep(directory)
-        verdict = judge(directory)
-    # A check may have failed only because clients gave up too soon. If a repeat shows that, store it with
-    # the run, and judge again.
-    repeat = (
-        repeat_with_longer_timeouts(outcome, resolved, verdict.checks, second_run)
-        if verdict.valid is False
-        else None
-    )
-    if repeat:
-        repeat.second_run.keep(directory)
-        verdict = judge(directory)
-    better_case = repeat.failing_case if repeat else None
-    if second_run.control and (second_run.control.has_usual_refusals or verdict.valid is not True):
-        better_case = better_case or case_to_repeat(outcome, second_run)
-    return keep_verdict(directory, verdict), better_case
+    run = stored_run(directory)
+    return SimulatedRun(run=run, case=outcome.case, is_exact=outcome.is_repeatable, outcome=outcome)

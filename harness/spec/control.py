@@ -1,7 +1,7 @@
 """`Control`: how a system refuses requests when nothing is wrong, as a run without faults has shown.
 
-`judging/controls.py` derives it, and `judging/rules/usual_refusals.py` applies it. Errors are kept without
-their numbers and names (`support.log_lines.kind_of`). Times are nanoseconds.
+`judging/repeats/controls.py` derives it, and `judging/rules/usual_refusals.py` applies it. Errors are kept
+without their numbers and names (`support.log_lines.kind_of`). Times are nanoseconds.
 """
 
 from __future__ import annotations

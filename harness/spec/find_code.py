@@ -3,7 +3,7 @@
 A failure is replayed with the user's working copy of the code, because that is how a fix is tried. If there
 is none, the copy stored in the run is used (`run_code.py`). A run is judged with the code that it ran with,
 so for judging the working copy is used only if it has not changed. All files come from one folder, never some
-from each.
+from each. Only the run's copy is given today's names if it has old ones (`migrated_code.py`).
 
 The working copy is the first of these that has the files, and the name of the system's class in one of them:
 
@@ -33,6 +33,7 @@ from ..plugins.allowed_code import CODE, digest, run_with_copy
 from ..plugins.source_files import is_path
 from ..store.withheld import require_withheld
 from ..support.checkouts import checkout_of
+from .migrated_code import current_copy, migrations_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -86,11 +87,13 @@ def locate_code(
     folder = next(
         (candidate for candidate in working if _has_code(candidate, named, code, as_it_was=as_it_was)), None
     )
+    why = "no working copy is as it was in the run" if as_it_was else "no working copy was found"
+    if folder is not None and _is_only_outdated(folder, code, as_it_was=as_it_was):
+        folder, why = None, "the working copy is the same, and has names that this release has renamed"
     if folder is None:
-        why = "no working copy is as it was in the run" if as_it_was else "no working copy was found"
-        folder = directory.resolve() / CODE
         sentence = f"Using the run's copy of the code, {directory / CODE}: {why}."
-        _restore_permissions(folder, code)
+        _restore_permissions(directory.resolve() / CODE, code)
+        folder = current_copy(directory.resolve() / CODE, code)
     else:
         top = _shown(folder / PurePosixPath(named[first].path).parts[0])
         sentence = f"Using the working copy of the code, {top}: {_changes(folder, code)}."
@@ -284,6 +287,13 @@ def _has_code(
         return not attribute or any(path.is_file() and attribute in path.read_bytes() for path in sources)
     except OSError:
         return False  # it may be in another user's home
+
+
+def _is_only_outdated(folder: Path, code: Sequence[SourceFile], *, as_it_was: bool) -> bool:
+    """Return whether a working copy has old names, and nothing that the run's migrated copy lacks."""
+    if not migrations_in(folder, code):
+        return False
+    return as_it_was or not any(file.built or _has_changed(folder, file) for file in code)
 
 
 def _has_changed(folder: Path, file: SourceFile) -> bool:

@@ -16,8 +16,8 @@ from splitbrain.checkers.models.sets import GrowSet
 from splitbrain.checkers.models.variants import is_users
 from splitbrain.checkers.models.workloads import GSet, PromptSet
 from splitbrain.histories import build_history
-from splitbrain.systems.earlier_names import attribute_of, definition_of
 from splitbrain.systems.program import Program
+from splitbrain.systems.renamed import refuse_attribute
 from splitbrain.systems.system import System, claims_service_with, node_classes
 
 from ..backends.capabilities import MAELSTROM, SUPERVISED, can, is_adapter
@@ -25,6 +25,7 @@ from ..errors import UsageError
 from ..faults.lookup import find_fault
 from ..faults.targets import Cluster
 from ..plugins import registry
+from ..plugins.source_files import defining_class
 from ..support.kept_secrets import revealed
 from ..workloads.sets import SetWorkload
 from .message_samples import sample_messages
@@ -212,6 +213,10 @@ def resolve_parts(
     """
     try:
         classes = node_classes(system, bugs)
+        for owner in (system, workload):
+            refuse_attribute(owner, "promises")
+        for node in classes.values():
+            refuse_attribute(node, "kept_words")
     except ValueError as error:
         raise UsageError(f"{str(error).removesuffix('.')}.") from error
     with registry.answering_for(system):
@@ -220,7 +225,7 @@ def resolve_parts(
     if asked_levels and not other_model and workload.model == GSet.name and issubclass(workload, SetWorkload):
         other_model = GrowSet.name  # the workload's own allows stale reads, and has no levels
     model = _model_of(workload, other_model)
-    takes_claims = not level and (model is not None or not attribute_of(workload, "checked_properties"))
+    takes_claims = not level and (model is not None or not workload.checked_properties)
     claimed = [str(name) for name in promised if takes_claims and name in CONSISTENCY]
     of_history = tuple(dict.fromkeys((*claimed, *asked_levels))) or LINEARIZABLE[: bool(other_model)]
     if of_history and model is None:
@@ -257,7 +262,7 @@ def _properties(
         return [registry.find_property(name, beside=beside, others=CONSISTENCY).make() for name in others]
 
     usual = workload.usual_promises if set(promised) <= set(CONSISTENCY) else ()
-    of_workload = (*usual, *attribute_of(workload, "checked_properties"))
+    of_workload = (*usual, *workload.checked_properties)
     own: dict[str, Property] = {}
     for prop in (*made(promised, system), *made(of_workload, workload)):
         own.setdefault(prop.name, prop)
@@ -280,7 +285,7 @@ def refuse_unchecked(resolved: Resolved, level: str | None, properties: Sequence
 
 def _states_its_properties(system: type[System]) -> bool:
     """Return whether a system names its properties, and has not just inherited the default."""
-    return definition_of(system, "checked_properties") != (System, "checked_properties")
+    return defining_class(system, "checked_properties") is not System
 
 
 def _check_levels(model: Model, workload: type[Workload], levels: Sequence[str]) -> None:

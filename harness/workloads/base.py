@@ -33,7 +33,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from splitbrain.systems.earlier_names import EarlierName, join_names
+from splitbrain.systems.renamed import Renamed
 
 from ..errors import UsageError
 from ..generators import PENDING, Answer, Completion, Context, Event, Generator
@@ -95,7 +95,7 @@ class Workload(ABC):
     """Operations that the workload sends only to an adapter that has a method for them."""
     checked_properties: ClassVar[tuple[str, ...]] = ()
     """The properties checked in every run. Without a `model` they replace linearizability."""
-    promises: ClassVar[Any] = EarlierName("checked_properties")
+    promises = Renamed()
     usual_promises: ClassVar[tuple[str, ...]] = ()
     """Further properties to check by default, if the system claims only a level of consistency."""
     awaited_notes: ClassVar[tuple[str, ...]] = ()
@@ -135,10 +135,6 @@ class Workload(ABC):
     """How long `final_generator` should retry a failing operation. A run sets it by the system's claims."""
     delivery_seconds: float = 60.0
     """How long `final_generator` should wait for missing data. A run sets it by the system's claims."""
-
-    def __init_subclass__(cls, **options: Any) -> None:
-        super().__init_subclass__(**options)
-        join_names(cls, "checked_properties")
 
     @abstractmethod
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:

@@ -13,8 +13,7 @@ from splitbrain.search.generate.cases import draw_case, surveyed
 from splitbrain.search.generate.space import Limits
 from splitbrain.search.shrink.shrinker import shrink
 from splitbrain.search.task import Task
-from splitbrain.simulation.check_case import assess
-from splitbrain.simulation.follow_up import nth_follow_up, settle
+from splitbrain.simulation.check_case import assess, settle
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.systems.contract import SECOND
@@ -49,7 +48,6 @@ def test_a_follow_up_has_the_calm_start_that_proves_a_rise(crash):
     first, settled = judged(case)
     assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
     assert (settled.number, settled.assessment.kinds) == (1, ("LIVE",))
-    assert nth_follow_up(case, resolve(case), 1) == settled.outcome.case
 
 
 def away_for(seconds):
@@ -100,11 +98,11 @@ def test_an_outage_that_never_ended_is_cleared_only_if_the_same_run_serves_usual
 
 @pytest.mark.costly
 def test_a_repeat_that_was_not_decided_clears_no_outage(monkeypatch):
-    def undecided(case, resolved):
-        outcome = simulate(case, resolved)
+    def undecided(case, resolved, **options):
+        outcome = simulate(case, resolved, **options)
         return dataclasses.replace(outcome, aborted="too many events") if case.later_timeout else outcome
 
-    monkeypatch.setattr("splitbrain.simulation.follow_up.simulate", undecided)
+    monkeypatch.setattr("splitbrain.simulation.check_case.simulate", undecided)
     kill = PlannedFault("kill-1", "kill", 0.1, at=0.05)
     system = f"{STALLING}:ShakenByEarlyRestart"
     _, settled = judged(short_case(system, "lag=0.4", faults=(kill,), duration=0.15, operation_timeout=0.25))

@@ -3,7 +3,7 @@
 import pytest
 
 from splitbrain.plugins import registry
-from splitbrain.runner.prepare import DEFAULT_OPERATION_TIMEOUT
+from splitbrain.spec.run_spec import DEFAULT_OPERATION_TIMEOUT
 from splitbrain.systems.client import ATTEMPT_TIMEOUT, FIRST_PAUSE_SECONDS, MAX_PAUSE_SECONDS, SessionClient
 from splitbrain.systems.contract import (
     MILLISECOND,

@@ -1,7 +1,7 @@
 """Decides whether nodes that refuse after a scenario, while others serve, may be standbys.
 
 A scenario sends too little before its first fault to show which nodes serve. So its clients don't wait for
-nodes that may be standbys, and a control run then shows whether the system has any (`controls.py`).
+nodes that may be standbys, and a control run then shows whether the system has any (`repeats/`).
 
 They may be standbys if as many nodes serve as have ever served at the same time. Besides, only one node must
 serve, as after a failover, or else one of the refusing nodes has never served, and was hit by no fault.

@@ -8,6 +8,9 @@ end compute it.
 from splitbrain.checkers.protocols import background_jobs
 from splitbrain.systems.contract import SECOND
 
+PROGRESS_INTERVAL = SECOND // 5
+"""The interval at which a run reports its progress, and changes its clients' timeouts."""
+
 # Service.
 
 LIVENESS_TIMEOUT_FACTOR = 3

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ...backends.sim.invariant_records import InvariantRecord
     from ...backends.sim.trace import TraceEntry
-    from ...simulation.check_case import Assessment
+    from ...judging.assessment import Assessment
     from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
 

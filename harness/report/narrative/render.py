@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import Violation
 
-    from ...simulation.check_case import Assessment
+    from ...judging.assessment import Assessment
     from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
 

@@ -31,7 +31,7 @@ from .scale import Places, Scale
 from .select import Choice, choose
 
 if TYPE_CHECKING:
-    from ...simulation.check_case import Assessment
+    from ...judging.assessment import Assessment
     from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
 

@@ -10,7 +10,7 @@ clients, its second one keeps the usual timeout until the others have been answe
 A thorough run tries harder: its clients wait for up to twice the time of a recovery, and also if only some
 operations time out. They also wait if requests time out over links that we have made slow or lossy: a leader
 with such links stays in office, and may need many times as long for an answer. Every run is thorough but the
-brief simulated cases of a search, which are repeated instead (`simulation/follow_up.py`).
+brief simulated cases of a search, which are repeated instead (`judging/repeats/follow_up.py`).
 """
 
 from __future__ import annotations
@@ -22,8 +22,7 @@ from splitbrain.systems.contract import SECOND
 from ...faults.occurrence import Phase
 from ...judging.rules.attempts import FOREVER
 from ...judging.rules.outages import has_lasted
-from ...judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR, MIN_REFUSALS, SETTLE
-from ..loop import PROGRESS_INTERVAL
+from ...judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR, MIN_REFUSALS, PROGRESS_INTERVAL, SETTLE
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

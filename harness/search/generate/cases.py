@@ -25,9 +25,9 @@ from splitbrain.systems.contract import SECOND
 from ...backends.sim.environment import Disk, Environment, Network
 from ...backends.sim.overrides import Address, CrashPoint, Override
 from ...faults.targets import Cluster
+from ...judging.repeats.follow_up import as_on_processes
 from ...judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR
 from ...plugins.loaded_code import forget_on_reload
-from ...simulation.follow_up import as_on_processes
 from ...simulation.simulate import simulate
 from ...spec.run_spec import RunSpec, is_quick, places
 from .aimed import aim

@@ -1,8 +1,4 @@
-"""Repeats the real runs that showed a known finding, without the faults that its bug needs.
-
-A run with a kill and a pause is covered by a known bug that needs the kill, even if the pause caused its
-failure. Such a second bug shows again in the control, where nothing covers it.
-"""
+"""Queues the repeats of real runs without the faults that a known bug needs (`repeats/known_faults.py`)."""
 
 from __future__ import annotations
 
@@ -11,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import structs
 
-from ...simulation.edits import without_faults
+from ...judging.repeats.known_faults import milder_cases
 from .cases import RealCase
 from .follow_up import PlannedRun, for_a_plan
 
@@ -57,11 +53,9 @@ class MilderRuns:
             scope = self._marks.scope_of(finding.id)
             if scope is None or not self._marks.is_known(finding.id, finding.former_ids):
                 continue
-            for need in scope.needs or ():
-                plan = without_faults(structs.replace(usual, plan=planned.plan), need).plan
-                if plan.faults != planned.plan.faults:
-                    control = PlannedRun(for_a_plan(planned.options), plan)
-                    self._waiting[finding.id, need] = MilderRun(plain, control, need)
+            for need, milder in milder_cases(structs.replace(usual, plan=planned.plan), scope.needs or ()):
+                control = PlannedRun(for_a_plan(planned.options), milder.plan)
+                self._waiting[finding.id, need] = MilderRun(plain, control, need)
 
     def take(self, seconds: float) -> MilderRun | None:
         """Return the control that should be the next run, if one is due whose faults fit into `seconds`."""

@@ -17,8 +17,8 @@ from splitbrain.systems.contract import SECOND
 
 from ...faults.kinds.process import Kill, PowerCut
 from ...faults.plan import Trigger
-from ...simulation.edits import with_faults
 from ...simulation.recorded_scenario import NODE, ScenarioEvent, crash_name, override_name
+from ...spec.run_spec import with_faults
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

@@ -35,10 +35,11 @@ from ...faults.plan import Plan
 from ...judging.conclusion.summary import conclude_runs
 from ...judging.conclusion.tally import Tally
 from ...judging.outage_context import CHECKS_OF_SERVICE
+from ...judging.repeats.requests import OF_A_RUN
 from ...judging.rules.objections import Doubt
 from ...judging.rules.waiting import has_shown_service
 from ...judging.second_runs import SAME_OUTAGE
-from ...simulation.check_case import Assessment, assess
+from ...simulation.check_case import settle
 from ...simulation.recorded_scenario import Following, following, has_succeeded
 from ...simulation.repetition import Repetition, repeat, verdict_of
 from ...simulation.run_result import functions_of
@@ -54,6 +55,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import CheckResult
 
+    from ...judging.assessment import Assessment
     from ...simulation.replay_file import Replay
     from ...spec.run_spec import RunSpec
 
@@ -234,8 +236,7 @@ def _holds(replayed: Replay, assessment: Assessment) -> bool:
     if replayed.expect.checks:
         # The checks of service are listed only if they object, which a run may have been too short for.
         listed = {check.checker for check in assessment.checks}
-        judgement = assessment.judgement
-        could_object = judgement is not None and has_shown_service(judgement.facts)
+        could_object = has_shown_service(assessment.facts)
         silent = {*CHECKS_OF_SERVICE} - listed if could_object else set()
         # That of liveness needs a long wait, and a run that is served again ends without one.
         silent |= {check for check, other in SAME_OUTAGE.items() if other in silent} - listed
@@ -291,10 +292,9 @@ class _Search:
         variation = self._next()
         self._seen.add(variation)
         case = self._around.case(variation)
-        outcome = simulate(case, self._resolved, trace=True)
-        assessment = assess(self._resolved, outcome)
+        outcome, assessment, *_ = settle(self._resolved, simulate(case, self._resolved, trace=True), OF_A_RUN)
         if assessment.kinds:
-            return Repetition(case, outcome, assessment, same=False, remarks=self._first.remarks)
+            return Repetition(outcome.case, outcome, assessment, same=False, remarks=self._first.remarks)
         followed = self._following(case, outcome)
         if _holds(self._replayed, assessment) and followed.struck and followed.share >= MIN_FOLLOWED_SHARE:
             self._tally.add(self._passed(outcome))

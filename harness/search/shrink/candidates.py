@@ -23,7 +23,7 @@ from .fairness import had_time_to_converge, has_enough_members, keeps_names
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from ...simulation.check_case import Assessment
+    from ...judging.assessment import Assessment
     from ...spec.run_spec import RunSpec
 
 

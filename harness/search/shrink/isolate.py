@@ -17,8 +17,9 @@ from splitbrain.systems.contract import SECOND
 from ...backends.sim.environment import EVEN
 from ...faults.base import not_promised
 from ...faults.plan import PlannedFault
-from ...simulation.edits import operations_of, with_faults
+from ...simulation.edits import operations_of
 from ...simulation.programs import has_python_programs
+from ...spec.run_spec import with_faults
 from .delta_debugging import Steps, under_seeds
 
 if TYPE_CHECKING:

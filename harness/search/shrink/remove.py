@@ -28,7 +28,7 @@ from ...store.run_journals import OUTAGE_KINDS
 from .delta_debugging import Steps, first_failing, reseeded, thin, thinning, under_seeds, with_other_seeds
 
 if TYPE_CHECKING:
-    from ...simulation.check_case import Assessment
+    from ...judging.assessment import Assessment
     from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
 

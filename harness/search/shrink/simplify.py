@@ -11,7 +11,8 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ...faults.base import not_promised
-from ...simulation.edits import moments, moved_up, plain_values, with_faults, with_item, with_operations
+from ...simulation.edits import moments, moved_up, plain_values, with_item, with_operations
+from ...spec.run_spec import with_faults
 from .delta_debugging import Steps, descend, first_failing
 
 if TYPE_CHECKING:

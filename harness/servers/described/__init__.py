@@ -32,7 +32,7 @@ ATTRIBUTES = (
     *("port", "name", "summary", "nodes", "settings", "defaults", "packages", "path", "user"),
     *("image", "upgrade_to", "clients_use", "compose", "one_leader_per_term", "ship"),
     *("workloads", "takes", "tolerates", "max_staleness", "recovery", "startup", "variations"),
-    *("checked_properties", "promises", "other_sizes", "forbidden_in_logs"),
+    *("checked_properties", "other_sizes", "forbidden_in_logs"),
 )
 """Fields of the file that are class attributes of `Servers` under the same name."""
 

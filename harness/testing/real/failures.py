@@ -18,8 +18,8 @@ from ...judging.checks import check_consistency
 from ...judging.closing import CLOSING
 from ...judging.context import first_seen
 from ...judging.gather import history_of_workload
-from ...judging.judge import DEFAULT_TIMEOUT
 from ...judging.outage_context import is_about_service
+from ...judging.repeats.requests import DEFAULT_TIMEOUT
 from ...judging.rules.of_checkers import RESTING_ON_SILENCE
 from ...report.run_page import write_report
 from ...runner.prepare import prepare_again

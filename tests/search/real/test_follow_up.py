@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain.faults.plan import Plan, PlannedFault
-from splitbrain.runner.longer_faults import lengthened
+from splitbrain.judging.repeats.longer_faults import lengthened
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.real import runs
 from splitbrain.search.real.follow_up import PlannedRun, was_swamped

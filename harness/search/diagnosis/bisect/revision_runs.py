@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from ....backends.external_nodes import prepare_nodes
 from ....errors import HarnessError, UsageError
-from ....simulation.follow_up import settle
+from ....simulation.check_case import settle
 from ....simulation.repetition import check_case, record
 from ....simulation.run_result import result_of
 from ....simulation.simulate import simulate
@@ -82,7 +82,7 @@ class RevisionRuns:
                 return Shown()
             except HarnessError as error:
                 return Shown(reason=str(error))
-            outcome, assessment, _ = settle(needed, outcome)
+            outcome, assessment, *_ = settle(needed, outcome)
             objections = [check.reason for check in assessment.checks if check.valid is not True]
             objection = next(iter(objections), "")
             finding = assessment.finding(resolved.system.name)

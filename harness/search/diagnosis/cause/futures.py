@@ -20,7 +20,8 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ....backends.sim.environment import USUAL
-from ....simulation.edits import with_faults, with_incidents, with_operations
+from ....simulation.edits import with_incidents, with_operations
+from ....spec.run_spec import with_faults
 from ...replay.neighbours import ORDERING_GAP_NANOSECONDS, Neighbourhood
 
 if TYPE_CHECKING:

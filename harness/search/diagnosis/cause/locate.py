@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ....simulation.check_case import Assessment, assess
+from ....simulation.check_case import assess
 from ....simulation.repetition import check_case
 from ....spec.resolve import resolve
 from .executed import HandledEvent, execute
@@ -13,6 +13,7 @@ from .executed import HandledEvent, execute
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ....judging.assessment import Assessment
     from ....simulation.simulate import SimulatedOutcome
     from ....spec.run_spec import RunSpec
 

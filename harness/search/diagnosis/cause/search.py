@@ -14,7 +14,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple
 
 from ....errors import HarnessError, UsageError
-from ....simulation.check_case import Assessment, assess
+from ....simulation.check_case import assess
 from ....simulation.edits import cut_off, spelled_out
 from ....simulation.repetition import check_case
 from ....simulation.simulate import SimulatedOutcome, simulate
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import Violation
 
+    from ....judging.assessment import Assessment
     from ....spec.run_spec import RunSpec
 
 STEPS = frozenset({"start", "receive", "timer", "synced"})

@@ -9,13 +9,14 @@ from msgspec.structs import replace
 
 from splitbrain.systems.contract import SECOND
 
-from ..faults.plan import delayed
-from ..judging.rules.thresholds import real_liveness_timeout
+from ...faults.plan import delayed
+from ..rules.facts import MEASURED
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
-    from ..faults.plan import Plan
+    from ...faults.plan import Plan
+    from ..rules.facts import Timing
 
 MAX_FOLLOW_UPS = 2
 SLACK_SECONDS = 3.0
@@ -26,13 +27,18 @@ The last operations under it also take a moment to fail.
 
 
 def long_enough_for_a_proof(
-    plan: Plan, groups: Iterable[Collection[str]], recovery: float, patience: float = 0.0
+    plan: Plan,
+    groups: Iterable[Collection[str]],
+    recovery: float,
+    patience: float = 0.0,
+    *,
+    timing: Timing = MEASURED,
 ) -> Plan:
     """Return the plan with each group of faults on for so long that an outage under it is a violation.
 
     That is the system's `recovery` and its liveness timeout, or else `patience` seconds if those are more.
     """
-    patience = max(real_liveness_timeout(recovery) / SECOND, patience)
+    patience = max(timing.liveness_timeout(recovery) / SECOND, patience)
     for faults in groups:
         plan = lengthened(plan, faults, recovery + patience + SLACK_SECONDS)
     return plan

@@ -18,14 +18,13 @@ earlier.
 
 Before a run is cleared, it is repeated once more, with longer timeouts from its first timed-out operation on.
 All repeats are judged in full. If one has a wrong answer or a crash, it takes the place of the run. If one
-has another outage, or the last has any doubt, the run can't pass (`judging/second_runs.py`).
+has another outage, or the last has any doubt, the run can't pass (`second_runs.py`).
 """
 
 from __future__ import annotations
 
 import dataclasses
 from enum import Enum, auto
-from functools import cache
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -34,37 +33,33 @@ from msgspec.structs import replace
 from splitbrain.checkers.liveness import CHECKER as LIVENESS
 from splitbrain.systems.contract import SECOND
 
-from ..judging.gather import facts_of
-from ..judging.judge_run import judge_run
-from ..judging.outage_context import CHECKS_OF_SERVICE, SANITY_CHECKS_OF_SERVICE, first_trouble
-from ..judging.rules.attempts import FOREVER
-from ..judging.rules.excuses import apply_excuses
-from ..judging.rules.keys import judge_keys
-from ..judging.rules.objections import Doubt
-from ..judging.rules.service import judge_service
-from ..judging.rules.thresholds import simulated_liveness_timeout
-from ..runner.loop import PROGRESS_INTERVAL
-from ..spec.run_spec import LaterTimeout
-from ..verdict import conclude
-from .simulate import simulate
+from ...spec.run_spec import LaterTimeout
+from ...verdict import conclude
+from ..gather import facts_of
+from ..judge_run import judge_run
+from ..outage_context import CHECKS_OF_SERVICE, SANITY_CHECKS_OF_SERVICE, first_trouble
+from ..rules.attempts import FOREVER
+from ..rules.excuses import apply_excuses
+from ..rules.keys import judge_keys
+from ..rules.objections import Doubt
+from ..rules.service import judge_service
+from ..rules.thresholds import PROGRESS_INTERVAL
+from .requests import QUICK_TIMEOUT, Purpose, Request
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
-    from splitbrain.checkers.result import CheckResult, Violation
+    from splitbrain.checkers.result import Violation
 
-    from ..judging.finished_run import FinishedRun
-    from ..judging.rules.attempts import Attempt
-    from ..judging.rules.facts import Facts
-    from ..judging.rules.judgement import Judgement
-    from ..judging.second_runs import SecondRun
-    from ..spec.resolve import Resolved
-    from ..spec.run_spec import RunSpec
-    from .simulate import SimulatedOutcome
+    from ...spec.run_spec import RunSpec
+    from ..finished_run import FinishedRun
+    from ..rules.attempts import Attempt
+    from ..rules.facts import Facts
+    from ..rules.judgement import Judgement
+    from ..second_runs import SecondRun
+    from .requests import JudgedRun, Requests
 
 CHECKS_OF_OUTAGES = (LIVENESS, *CHECKS_OF_SERVICE)
-CHECK_TIMEOUT = 5.0
-"""Time limit in seconds for checking a simulated run. Most take milliseconds, and runs are cheap."""
 
 
 class Finding(Enum):
@@ -87,51 +82,54 @@ class Repeat(NamedTuple):
     """The case of a repeat that has a wrong answer or a crash."""
 
 
-def repeat_with_longer_timeouts(
-    outcome: SimulatedOutcome, resolved: Resolved, checks: Sequence[CheckResult], so_far: SecondRun
-) -> Repeat | None:
-    """Repeat a run with longer timeouts to see whether its outages were only slowness.
+def consult_longer_timeouts(run: JudgedRun) -> Requests[Repeat | None]:
+    """Ask for repeats of a run with longer timeouts, to see whether its outages were only slowness.
 
-    `so_far` has what a control run has shown. Return None if there is nothing to repeat, or if the outages
-    remain violations.
+    Return None if there is nothing to repeat, or if the outages remain violations.
     """
+    case, facts = run.made.case, run.assessment.facts
+    checks = run.assessment.checks
     failed = [check for check in checks if check.checker in CHECKS_OF_OUTAGES and check.violations]
-    liveness_timeout = simulated_liveness_timeout(resolved.system.recovery)
     # A longer timeout can't help clients that already waited that long.
-    if not (failed and outcome.is_repeatable) or outcome.case.operation_timeout * SECOND >= liveness_timeout:
+    if not (failed and run.made.is_exact) or case.operation_timeout * SECOND >= facts.liveness_timeout:
         return None
-    facts = facts_of(dataclasses.replace(outcome.as_finished(resolved), second_run=so_far))
+    so_far = run.made.run.second_run
+    repeats: dict[int, FinishedRun] = {}
 
-    @cache
-    def repeat_since(since: int) -> FinishedRun:
-        case = with_longer_timeouts(outcome.case, timeout=liveness_timeout, since=since)
-        return dataclasses.replace(simulate(case, resolved).as_finished(resolved), second_run=so_far)
+    def repeat_since(since: int) -> Requests[FinishedRun]:
+        if since not in repeats:
+            patient = with_longer_timeouts(case, timeout=facts.liveness_timeout, since=since)
+            made = yield Request(Purpose.LONGER_TIMEOUTS, patient)
+            repeats[since] = dataclasses.replace(made.run, second_run=so_far)
+        return repeats[since]
 
-    def before_first_timeout(stall: Violation) -> int:
-        timeout = round(outcome.case.operation_timeout * SECOND)
-        return max(0, _start_of(facts, stall) - timeout - PROGRESS_INTERVAL)
-
-    def findings_on(check: CheckResult) -> Iterator[Finding]:
-        for stall in check.violations:
-            since = _start_of(facts, stall) + facts.recovery
-            yield _examine(repeat_since, stall, since, earlier=before_first_timeout(stall))
-
-    withdrawn = [check for check in failed if Finding.STANDS not in findings_on(check)]
+    withdrawn = []
+    for check in failed:
+        finding = yield from _examine(repeat_since, check.violations, run)
+        if finding is not Finding.STANDS:
+            withdrawn.append((check, finding))
     if not withdrawn:
         return None
-    not_asked = tuple(check.checker for check in withdrawn if Finding.NOT_ASKED in findings_on(check))
-    only_slow = tuple(check.checker for check in withdrawn if check.checker not in not_asked)
-    stalls = [stall for check in withdrawn for stall in check.violations]
-    earlier_repeats = map(
-        repeat_since, sorted({_start_of(facts, stall) + facts.recovery for stall in stalls})
+    only_slow, not_asked = (
+        tuple(check.checker for check, finding in withdrawn if finding is wanted)
+        for wanted in (Finding.ONLY_SLOW, Finding.NOT_ASKED)
     )
-    # The earlier repeats still have the timeouts with which each outage began, so a further repeat has none
-    # of them.
-    since = min(map(before_first_timeout, stalls))
+    times = [_times_of(run, stall) for check, _ in withdrawn for stall in check.violations]
+    # These repeats still have the timeouts with which each outage began, so a further one has none of them.
+    earlier = [repeats[since] for since in sorted({under_way for _, under_way in times})]
+    since = min(before for before, _ in times)
     if (trouble := first_trouble(facts)) is not None:
         since = min(since, max(0, trouble - PROGRESS_INTERVAL))
     second_run = replace(so_far, only_slow=only_slow, not_asked=not_asked)
-    return _judge_repeats([*earlier_repeats], repeat_since(since), second_run)
+    return _judge_repeats(earlier, (yield from repeat_since(since)), second_run)
+
+
+def _times_of(run: JudgedRun, stall: Violation) -> tuple[int, int]:
+    """Return a time before the first request of an outage was sent, and one at which it is under way."""
+    facts = run.assessment.facts
+    start = _start_of(facts, stall)
+    timeout = round(run.made.case.operation_timeout * SECOND)
+    return max(0, start - timeout - PROGRESS_INTERVAL), start + facts.recovery
 
 
 def _judge_repeats(earlier: Sequence[FinishedRun], last: FinishedRun, second_run: SecondRun) -> Repeat:
@@ -140,7 +138,7 @@ def _judge_repeats(earlier: Sequence[FinishedRun], last: FinishedRun, second_run
     Only the `last` repeat has longer timeouts from before the first failure on.
     """
     for repeat in (*earlier, last):
-        judgement = judge_run(repeat, timeout=CHECK_TIMEOUT)
+        judgement = judge_run(repeat, timeout=QUICK_TIMEOUT)
         others = (check for check in judgement.checks if check.checker not in CHECKS_OF_OUTAGES)
         if (wrong := next((check for check in others if check.violations), None)) is not None:
             return Repeat(replace(second_run, other_failure=wrong.reason), repeat.spec)
@@ -197,23 +195,26 @@ def _first_objection(judgement: Judgement, *, has_longer_timeouts_throughout: bo
 
 
 def _examine(
-    repeat_since: Callable[[int], FinishedRun], stall: Violation, since: int, *, earlier: int
-) -> Finding:
-    """Return whether the outage `stall` was only slowness, is real, or could not be tested.
+    repeat_since: Callable[[int], Requests[FinishedRun]], stalls: Sequence[Violation], run: JudgedRun
+) -> Requests[Finding]:
+    """Return whether all these outages of a run were only slowness, one is real, or one could not be tested.
 
-    The run is repeated with longer client timeouts from the time `since` on. If that repeat doesn't send the
-    operations that had failed, a repeat with longer timeouts from the time `earlier` on is tried too.
+    The run is repeated with longer client timeouts from when each is under way. If that repeat doesn't send
+    the operations that had failed, a repeat with longer timeouts from before the outage is tried too.
     """
-    if stall.kind == "IDLE":  # no client waits for a worker
-        return Finding.STANDS
-    finding = _finding_of(repeat_since(since), stall.evidence, since)
-    # Clients that get longer timeouts earlier may avoid the outage altogether, so they can only confirm it.
-    if (
-        finding is Finding.NOT_ASKED
-        and _finding_of(repeat_since(earlier), stall.evidence, earlier) is Finding.STANDS
-    ):
-        return Finding.STANDS
-    return finding
+    result = Finding.ONLY_SLOW
+    for stall in stalls:
+        if stall.kind == "IDLE":  # no client waits for a worker
+            return Finding.STANDS
+        before, under_way = _times_of(run, stall)
+        finding = _finding_of((yield from repeat_since(under_way)), stall.evidence, under_way)
+        if finding is Finding.NOT_ASKED:
+            # Clients that get longer timeouts earlier may avoid the outage, so they can only confirm it.
+            result = finding
+            finding = _finding_of((yield from repeat_since(before)), stall.evidence, before)
+        if finding is Finding.STANDS:
+            return finding
+    return result
 
 
 def _finding_of(repeat: FinishedRun, evidence: Mapping[str, Any], longer_from: int) -> Finding:

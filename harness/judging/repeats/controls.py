@@ -3,8 +3,9 @@
 A node may refuse because a fault has broken it, or by design: it is a standby, the key belongs to another
 shard, or the load is above its limit. The moment before the first fault is too short to tell. A limiter's
 bucket is still full then, and a shard has been asked for a few keys at most. So before a system is blamed for
-its refusals, or they are excused, the same run is made without faults. `simulation/control_run.py` and
-`runner/control_run.py` do that.
+its refusals, or they are excused, the same run is made without faults. A running system gets no
+second run, since its owner has chosen how long it is loaded. There the time before the first fault is the
+control.
 
 What the control shows is stored, and the run is judged by it. If nodes that serve also refuse by design, the
 run may have stopped too early, and its last reads were too fast. So it is made again, with that knowledge.
@@ -27,34 +28,35 @@ from splitbrain.checkers.liveness import CHECKER as LIVENESS
 from splitbrain.checkers.result import Violation
 from splitbrain.systems.contract import SECOND
 
-from ..backends.capabilities import is_simulated
-from ..backends.sim.environment import USUAL
-from ..faults.plan import Plan
-from ..spec.control import ALL_KINDS, Allowance, Control, Limiter, Shards
-from .closing import CLOSING, has_refusing_nodes
-from .outage_context import CHECKS_OF_SERVICE, has_outage
-from .rules.attempts import FOREVER, Attempts
-from .rules.excuses import apply_excuses
-from .rules.keys import assumes_shards
-from .rules.objections import seconds
-from .rules.rates import spans_with_a_rise
-from .rules.roles import calm_spans, serving_at_once, standbys_of
-from .rules.service import judge_service
-from .rules.thresholds import MIN_RECOVERIES, MIN_REFUSALS
-from .rules.usual_refusals import Progress, UsualRefusals, error_of, use_of_key
-from .second_runs import SecondRun
+from ...backends.capabilities import is_simulated
+from ...backends.sim.environment import USUAL
+from ...faults.plan import Plan
+from ...spec.control import ALL_KINDS, Allowance, Control, Limiter, Shards
+from ..closing import CLOSING, has_refusing_nodes
+from ..gather import facts_of
+from ..outage_context import CHECKS_OF_SERVICE, has_outage
+from ..rules.attempts import FOREVER, Attempts
+from ..rules.excuses import apply_excuses
+from ..rules.keys import assumes_shards
+from ..rules.objections import seconds
+from ..rules.rates import spans_with_a_rise
+from ..rules.roles import calm_spans, serving_at_once, standbys_of
+from ..rules.service import judge_service
+from ..rules.thresholds import MIN_RECOVERIES, MIN_REFUSALS
+from ..rules.usual_refusals import Progress, UsualRefusals, error_of, use_of_key
+from ..second_runs import SecondRun
+from .requests import Purpose, Request
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
-    from ..spec.run_spec import RunSpec
-    from .rules.attempts import Attempt, Track
-    from .rules.facts import Facts
-    from .rules.judgement import Judgement
+    from ...spec.run_spec import RunSpec
+    from ..rules.attempts import Attempt, Track
+    from ..rules.facts import Facts
+    from ..rules.judgement import Judgement
+    from .requests import Requests
 
 CHECKS_OF_REFUSALS = (LIVENESS, CLOSING, *CHECKS_OF_SERVICE)
-NEEDS_CONTROL = "needs_control"
-"""The key in a verdict's context that tells the runner to make a control."""
 
 LONGEST_SECONDS = 130.0
 """The length of a control in which a system must get the time to come back: two minutes and a bit."""
@@ -114,20 +116,22 @@ def _assumes_standbys(facts: Facts) -> bool:
     )
 
 
-def consult_control(spec: RunSpec, facts: Facts, perform: Callable[[RunSpec], Facts]) -> SecondRun:
-    """Let `perform` make the run of `spec` and `facts` without its faults, and return what that shows."""
+def consult_control(spec: RunSpec, facts: Facts) -> Requests[SecondRun]:
+    """Ask for the run of `spec` and `facts` without its faults, and return what that shows."""
+    if spec.endpoints:
+        return what_the_start_shows(facts)
     least = MIN_RECOVERIES * facts.recovery
     is_about_roles = spec.closing or not any(map(_is_refusal, _of_serving_nodes(facts.attempts.all)))
     lasted = 0 if is_about_roles else facts.ending.final or facts.now
     duration = round(max(least / SECOND, min(lasted / SECOND, LONGEST_SECONDS)), 3)
     brief = None if is_about_roles else _past_the_last_answer(facts)
     if brief is not None and brief < duration:
-        calm = perform(_without_faults(spec, brief))
+        calm = yield from _without_faults(spec, brief)
         if _has_outlasted(calm, facts):
             return what_it_shows(calm)
-    calm = perform(_without_faults(spec, duration))
+    calm = yield from _without_faults(spec, duration)
     if duration < LONGEST_SECONDS and (_longest_refusal(calm) or (0, 0))[1] == FOREVER:
-        calm = perform(_without_faults(spec, LONGEST_SECONDS))
+        calm = yield from _without_faults(spec, LONGEST_SECONDS)
     return what_it_shows(calm)
 
 
@@ -154,10 +158,10 @@ def has_partial_refusals(facts: Facts) -> bool:
     return sum(_is_refusal(attempt) and not attempt.served for attempt in attempts) >= MIN_REFUSALS
 
 
-def _without_faults(spec: RunSpec, duration: float) -> RunSpec:
-    """Return a run with the system, load and seed of `spec`, and nothing that disturbs it."""
+def _without_faults(spec: RunSpec, duration: float) -> Requests[Facts]:
+    """Return the facts of a run with the system, load and seed of `spec`, and nothing that disturbs it."""
     unset = ("tied_threads", "known_nodes", "later_timeout", "scenario", "closing", "brief", "steps")
-    return structs.replace(
+    calm = structs.replace(
         spec,
         **dict.fromkeys(unset, UNSET),
         plan=Plan(spec.plan.seed, duration, 0.0),
@@ -166,6 +170,8 @@ def _without_faults(spec: RunSpec, duration: float) -> RunSpec:
         overrides=(),
         environment=USUAL if is_simulated(spec.on) else spec.environment,
     )
+    made = yield Request(Purpose.CONTROL, calm)
+    return facts_of(made.run, is_control=True)
 
 
 def what_the_start_shows(facts: Facts) -> SecondRun:
