@@ -33,9 +33,9 @@ if TYPE_CHECKING:
     from .store.stored_verdict import StoredVerdict
     from .verdict import Verdict
 
+NOT_ON_OUR_DISK = "A server did not start on splitbrain's own file system."
 ON_THE_USUAL_DISK = (
-    "A server did not start on splitbrain's own file system. The run begins again on the usual disk, where "
-    "no kill can wait for a disk call."
+    f"{NOT_ON_OUR_DISK} The run begins again on the usual disk, where no kill can wait for a disk call."
 )
 
 
@@ -45,7 +45,15 @@ def run_as_child(options: RunOptions, store: Path, *, fail_fast: bool = False) -
     with guard_of_test([*names, *options.settings, *options.workload_options]), one_version():
         prepared = prepare(options)
         become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
-        _, run = execute_run(prepared, store, fail_fast=fail_fast)
+        try:
+            _, run = execute_run(prepared, store, fail_fast=fail_fast)
+        except FailedStartError as error:
+            if prepared.drawn_from or not has_unasked_disk(prepared.resolved, prepared.spec):
+                raise
+            # The search has drawn this plan, so only the search can go on without our disk.
+            lack = UnavailableFaultError(str(error))
+            lack.lacks, lack.why = ("disks",), NOT_ON_OUR_DISK
+            raise lack from error
     return run.read_verdict()
 
 

@@ -65,7 +65,6 @@ MEANINGS = {
     Status.AFTER_A_FAULT: "Messages that came only after a fault or in a race",
 }
 DOUBTS = (Status.LONG_LOOP, Status.UNSWEPT, Status.UNREAD)
-IN_BYTES = (Status.UNREAD, Status.UNREAD_OUTSIDE)
 OF_OPERATIONS = (
     Status.LONG_LOOP,
     Status.STRUCK,

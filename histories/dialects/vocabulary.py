@@ -154,7 +154,6 @@ If only one node gives wrong answers, that is a violation, and no reason to inte
 """
 NODE_OR_KEY = _hint("peer member target host address region zone")
 """Field names that usually mean a server, but may be a key, as in a registry that stores peers."""
-NODE_ROLE = _hint("", "leader follower primary secondary master replica standby")
 ADDRESS = re.compile(r"(?i)(n|s|node|server|srv|host|replica|peer)[-_ ]?\d+|.*:\d{2,5}/?|\d+(\.\d+){3}")
 """What the names of nodes look like."""
 

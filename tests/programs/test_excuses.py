@@ -56,6 +56,7 @@ SWITCHES = {
     "availability/leader-not-asked": (f"{RULES}.excuses:unasked_leader", "None"),
     "stores/absent-key-in-a-search": (f"{RULES}.keys:_may_not_exist", "False"),
     "stores/half-refused": (f"{RULES}.missed_claims:_may_be_chance", "False"),
+    "stores/mostly-refused": (f"{RULES}.service:_is_usual_streak", "False"),
     "stores/slow-answers-in-a-search": (
         "judging.repeats.longer_timeouts:consult_longer_timeouts",
         "iter(())",

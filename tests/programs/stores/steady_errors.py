@@ -48,3 +48,16 @@ class Bad(Good):
     """After a restart a gateway refuses most requests."""
 
     roles = gateways(LeakingGateway)
+
+
+class TiringGateway(SheddingGateway):
+    def share_refused(self):
+        is_worn_out = self.was_restarted and self.now > self.settings["until"]
+        return 1.0 if is_worn_out else super().share_refused()
+
+
+class StopsLate(Shedding):
+    """A restarted gateway stops for good among the last operations, with the error that it always had."""
+
+    roles = gateways(TiringGateway)
+    settings = {"share": 0.7, "until": 110.0}
