@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from .backends.capabilities import is_simulated
 from .backends.netns.network import as_root, become_root
 from .errors import FailedStartError, UnavailableFaultError, UsageError
-from .faults.claims import left_out_in_words
+from .faults.claims import implied_weather, left_out_in_words
 from .judging.judge import judge
 from .plugins.allowed_code import guard_of_test
 from .plugins.loaded_code import one_version
@@ -48,7 +48,8 @@ def run_as_child(options: RunOptions, store: Path, *, fail_fast: bool = False) -
         try:
             _, run = execute_run(prepared, store, fail_fast=fail_fast)
         except FailedStartError as error:
-            if prepared.drawn_from or not has_unasked_disk(prepared.resolved, prepared.spec):
+            weather = implied_weather(prepared.resolved.system)
+            if prepared.drawn_from or not has_unasked_disk(prepared.resolved, prepared.spec, weather):
                 raise
             # The search has drawn this plan, so only the search can go on without our disk.
             lack = UnavailableFaultError(str(error))
