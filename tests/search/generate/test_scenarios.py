@@ -66,15 +66,15 @@ def test_a_node_is_held_up_at_something_that_its_role_does():
 
 
 @pytest.mark.slow
-def test_a_crowd_finds_the_stale_reads_of_a_deposed_leader():
+def test_many_clients_find_the_stale_reads_of_a_deposed_leader():
     space = space_of("raft", ("unconfirmed-read",))
-    crowded = [
+    with_many_clients = [
         case
         for case in scenarios(space)
-        if draw_scenario(space, case.seed, space.resolve(case).cluster(case)).crowded
+        if draw_scenario(space, case.seed, space.resolve(case).cluster(case)).needs_many_clients
     ]
-    assert {case.concurrency for case in crowded} == {MANY_CLIENTS}
-    assert any("LIN" in broken(space, case) for case in crowded)
+    assert {case.concurrency for case in with_many_clients} == {MANY_CLIENTS}
+    assert any("LIN" in broken(space, case) for case in with_many_clients)
 
 
 @pytest.mark.costly
