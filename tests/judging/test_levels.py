@@ -28,7 +28,7 @@ WRITE_SKEW = [
 
 
 def held_to(level):
-    return resolve_parts(type("Mine", (KvSystem,), {"promises": (level,)}), (), ListAppends, {})
+    return resolve_parts(type("Mine", (KvSystem,), {"checked_properties": (level,)}), (), ListAppends, {})
 
 
 @pytest.mark.parametrize(("level", "valid"), [("snapshot-isolation", True), ("serializable", False)])
@@ -43,7 +43,7 @@ def test_the_claimed_level_decides_after_the_run_and_while_it_goes(level, valid)
 
 @pytest.mark.parametrize(("found", "valid"), [(5, True), (6, False)])
 def test_both_checks_begin_with_the_values_that_the_workload_names(found, valid):
-    system = type("Mine", (KvSystem,), {"promises": ("snapshot-isolation",)})
+    system = type("Mine", (KvSystem,), {"checked_properties": ("snapshot-isolation",)})
     resolved = resolve_parts(system, (), type("Filled", (RwRegisters,), {"initial": {"x": 5}}), {})
     lines = [txn(0, "invoke", ["r", "x", None]), txn(0, "ok", ["r", "x", found])]
     remains = RecordedRun(build_history(lines), (), {}, (), (), 0, ())

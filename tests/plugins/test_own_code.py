@@ -30,9 +30,9 @@ class Mine(TwoPhaseCommit):
 """
 
 PROMISE = """
-from splitbrain.systems import Promise
+from splitbrain.systems import Property
 
-class Own(Promise):
+class Own(Property):
     name, summary = "own", "nothing"
 
     def check(self, run):
@@ -69,7 +69,7 @@ def test_a_subclass_of_a_reference_system_keeps_its_promises_and_plans(tmp_path)
 
 
 def test_a_subclass_adds_promises_from_a_file_of_the_same_name(tmp_path):
-    more = 'promises = (*TwoPhaseCommit.promises, "./promises.py:Own")'
+    more = 'checked_properties = (*TwoPhaseCommit.checked_properties, "./promises.py:Own")'
     (tmp_path / "mine.py").write_text(SUBCLASS.format(more=more))
     (tmp_path / "promises.py").write_text(PROMISE)
     mine = registry.find("systems", f"{tmp_path}/mine.py:Mine").value

@@ -32,4 +32,4 @@ class Raising(Property):
 
 
 class Unchecked(WriteOnly):
-    promises = ("linearizable", f"{__file__}:Raising")
+    checked_properties = ("linearizable", f"{__file__}:Raising")

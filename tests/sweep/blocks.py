@@ -16,7 +16,7 @@ BLOCK = 4
 class Blocks(Servers):
     nodes = {"redis": ServerRole(port=6379)}
     workloads = (f"{__file__}:Drawing",)
-    promises = (f"{__file__}:DrawnOnce",)
+    checked_properties = (f"{__file__}:DrawnOnce",)
     settings = {"falls_back": False}
     end = None
     left = 0

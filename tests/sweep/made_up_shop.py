@@ -46,7 +46,7 @@ class Anything(Property):
 class Shop(Servers):
     nodes = {"app": ServerRole(port=80), "worker": ServerRole(), "redis": ServerRole(port=6379)}
     workloads = tuple(f"{__file__}:{name}" for name in ("Orders", "Parcels", "FewKeys", "OnePerKey"))
-    promises = (f"{__file__}:Anything",)
+    checked_properties = (f"{__file__}:Anything",)
     order = create = pay = ship = connect = print
 
     def start(self, node):

@@ -19,7 +19,7 @@ from splitbrain.workloads import Workload
 class Refunds(Servers):
     nodes = {"redis": ServerRole(port=6379), "worker": ServerRole(after="redis")}
     workloads = (f"{__file__}:Refunding",)
-    promises = (f"{__file__}:RefundedOnce",)
+    checked_properties = (f"{__file__}:RefundedOnce",)
     settings = {"retries": False}
 
     def start(self, node):

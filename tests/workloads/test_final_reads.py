@@ -119,8 +119,8 @@ def test_lateness_is_a_violation_only_where_linearizability_is_claimed_in_so_man
         return isinstance(resolve_parts(system, (), SetWorkload, {}).model, PromptSet)
 
     assert not is_strict()
-    assert not is_strict(promises=("serializable",))
-    assert is_strict(promises=("linearizable",))
+    assert not is_strict(checked_properties=("serializable",))
+    assert is_strict(checked_properties=("linearizable",))
 
 
 def test_a_set_is_checked_for_linearizability_if_that_is_asked_for():

@@ -40,9 +40,9 @@ class Store(Node):
 
 
 def system(**changes):
-    promises = changes.pop("promises", ("linearizable",))
+    claimed = changes.pop("checked_properties", ("linearizable",))
     roles = {"store": Role(type("Changed", (Store,), changes))}
-    about = {"name": "mine", "summary": "a store", "roles": roles, "promises": promises}
+    about = {"name": "mine", "summary": "a store", "roles": roles, "checked_properties": claimed}
     return type("Mine", (System,), {**about, "__module__": __name__})
 
 
@@ -154,6 +154,6 @@ def test_a_class_works_as_a_property():
         def check(self, run):
             yield Broken("NEVER", "It was written.", ((run.operations[0], "writes"),))
 
-    cluster = Cluster(system(promises=("linearizable", Never))).start()
+    cluster = Cluster(system(checked_properties=("linearizable", Never))).start()
     cluster.call("write", "x", 1)
     assert list(cluster.violations()) == ["NEVER"]

@@ -55,7 +55,11 @@ def test_every_model_and_every_workload_has_an_oracle():
 def test_every_workload_without_a_model_has_oracles_of_its_properties():
     workloads = [entry.load() for entry in entry_points(group="splitbrain.workloads")]
     for workload in (workload for workload in workloads if not workload.model):
-        needed = {*workload.promises, *workload.usual_promises, *NAMED_BY_SYSTEMS.get(workload.name, ())}
+        needed = {
+            *workload.checked_properties,
+            *workload.usual_promises,
+            *NAMED_BY_SYSTEMS.get(workload.name, ()),
+        }
         assert needed, f"nothing judges {workload.name}"
         assert needed <= properties.ORACLES.keys(), workload.name
 

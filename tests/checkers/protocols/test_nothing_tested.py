@@ -18,7 +18,11 @@ def promises():
     """Return those that anybody may ask for, and those that only a system of ours has."""
     found = [registry.find("promises", name) for name in registry.names("promises")]
     for system in (registry.find("systems", name).value for name in registry.names("systems")):
-        found += [registry.find("promises", name, beside=system) for name in system.promises if ":" in name]
+        found += [
+            registry.find("promises", name, beside=system)
+            for name in system.checked_properties
+            if ":" in name
+        ]
     return [each.make() for each in found]
 
 

@@ -56,32 +56,32 @@ class Twin(Servers):
 
 class Invoices(Twin):
     workloads = ("./twin_adapters.py:Billing",)
-    promises = ("./twin_adapters.py:Numbered",)
+    checked_properties = ("./twin_adapters.py:Numbered",)
     shown_by = "hold-request"
 
 
 class Payments(Twin):
     workloads = ("./twin_adapters.py:Paying",)
-    promises = ("./twin_adapters.py:PaidOnce",)
+    checked_properties = ("./twin_adapters.py:PaidOnce",)
     shown_by = "lose-reply"
 
 
 class Parcels(Twin):
     workloads = ("./twin_adapters.py:Shipping",)
-    promises = ("./twin_adapters.py:ShippedOnce",)
+    checked_properties = ("./twin_adapters.py:ShippedOnce",)
     shown_by = "hold-request"
 
 
 class Tickets(Twin):
     nodes = {"app": APP, "store": ServerRole(port=6379)}
     workloads = ("./twin_adapters.py:Drawing",)
-    promises = ("./twin_adapters.py:Numbered",)
+    checked_properties = ("./twin_adapters.py:Numbered",)
     shown_by = "hold-request"
 
 
 class Stamps(Tickets):
     workloads = ("./twin_adapters.py:Stamping",)
-    promises = ("./twin_adapters.py:Distinct",)
+    checked_properties = ("./twin_adapters.py:Distinct",)
     stamp = posting("stamp")
 
 

@@ -125,24 +125,24 @@ class RevokesNothing(Leases):
         return lease
 
 
-@under("sessions", promises=("session-guarantees", "convergence"))
+@under("sessions", checked_properties=("session-guarantees", "convergence"))
 class OneReplica(Keys):
     pass
 
 
-@under("sessions", has="a session that misses its own write", promises=("session-guarantees",))
+@under("sessions", has="a session that misses its own write", checked_properties=("session-guarantees",))
 class CachesForAll(CachesReads):
     pass
 
 
-@under("sessions", has="replicas that never agree", promises=("convergence",))
+@under("sessions", has="replicas that never agree", checked_properties=("convergence",))
 class NeverReplicates(Keys):
     nodes = 2
 
 
 @under("timestamps")
 class Clock(Store):
-    promises = ("timestamps",)
+    checked_properties = ("timestamps",)
 
     def count(self, name):
         self.data[name] = self.data.get(name, 0) + 1

@@ -7,7 +7,7 @@ from .stores import A_MOMENT, AbortedError, Store, under
 
 @under("jobs")
 class Batch(Store):
-    promises = ("jobs",)
+    checked_properties = ("jobs",)
 
     def lines(self, given):
         return given
@@ -56,7 +56,7 @@ class JoinsOnePartner(Batch):
 
 @under("background-jobs")
 class Workers(Store):
-    promises = ("jobs-end", "jobs-run-once", "jobs-exclusive")
+    checked_properties = ("jobs-end", "jobs-run-once", "jobs-exclusive")
 
     def submit(self, _key, job):
         self.timer("due", job, delay=A_MOMENT)
@@ -103,7 +103,7 @@ class IgnoresItsLock(Workers):
         return "one for all"
 
 
-@under("background-jobs", has="workers that stay idle", promises=("workers-recover",))
+@under("background-jobs", has="workers that stay idle", checked_properties=("workers-recover",))
 class SecondWorkerRetires(Workers):
     nodes = 2
 
@@ -120,7 +120,7 @@ class SecondWorkerRetires(Workers):
 
 @under("requests")
 class Executor(Store):
-    promises = ("exactly-once",)
+    checked_properties = ("exactly-once",)
 
     def times(self, key):
         return 1

@@ -12,7 +12,7 @@ TXNS = ("txn-list-append", "txn-rw-register")
 class Program(Node):
     """Serves a request by the method of its type, which returns the fields of the answer or an error code."""
 
-    promises = ("linearizable",)
+    checked_properties = ("linearizable",)
     nodes = 1
     defaults = {"rate": 100, "operation_timeout": 5}
 
@@ -149,7 +149,7 @@ class AbsentIsCreated(Registers):
 
 @under(*TXNS)
 class Transactions(Program):
-    promises = ("strict-serializable",)
+    checked_properties = ("strict-serializable",)
 
     def run(self, steps):
         for f, key, argument in steps:

@@ -11,7 +11,7 @@ CELLS = ("list-append", "rw-register", "long-fork")
 class Optimistic(Store):
     """Works on a snapshot, and commits unless a cell that it used has changed since."""
 
-    promises = ("strict-serializable",)
+    checked_properties = ("strict-serializable",)
 
     def snapshot(self, key):
         return dict(self.data.setdefault(key, {}))
@@ -44,30 +44,30 @@ class Optimistic(Store):
         return results
 
 
-@under(*CELLS, promises=("snapshot-isolation",))
+@under(*CELLS, checked_properties=("snapshot-isolation",))
 class Snapshots(Optimistic):
     def validated(self, steps, written):
         return written
 
 
-@under(*CELLS, has="G2-item", promises=("serializable",))
+@under(*CELLS, has="G2-item", checked_properties=("serializable",))
 class SkewsWrites(Snapshots):
     pass
 
 
-@under(*CELLS, has="lost-update", promises=("snapshot-isolation",))
+@under(*CELLS, has="lost-update", checked_properties=("snapshot-isolation",))
 class LastWriterWins(Optimistic):
     def validated(self, steps, written):
         return ()
 
 
-@under(*CELLS, has="internal", promises=("snapshot-isolation",))
+@under(*CELLS, has="internal", checked_properties=("snapshot-isolation",))
 class MissesOwnWrites(Optimistic):
     def visible(self, cells, written, cell):
         return cells.get(cell)
 
 
-@under(*CELLS, has="G1a", promises=("read-committed",))
+@under(*CELLS, has="G1a", checked_properties=("read-committed",))
 class KeepsAbortedWrites(Optimistic):
     def txn(self, key, steps):
         written, results = self.run(self.snapshot(key), steps)
@@ -88,7 +88,7 @@ class StepByStep(Optimistic):
         return results
 
 
-@under(*CELLS, has="G1b", promises=("read-committed",))
+@under(*CELLS, has="G1b", checked_properties=("read-committed",))
 class ShowsIntermediateWrites(Optimistic):
     """Publishes a transaction's first write of a cell while it holds the group's lock."""
 
@@ -107,17 +107,17 @@ class ShowsIntermediateWrites(Optimistic):
         return results
 
 
-@under("list-append", has="G0", promises=("read-uncommitted",))
+@under("list-append", has="G0", checked_properties=("read-uncommitted",))
 class InterleavesWrites(StepByStep):
     pass
 
 
-@under(*CELLS, has="G1c", promises=("read-committed",))
+@under(*CELLS, has="G1c", checked_properties=("read-committed",))
 class ReadsUncommitted(StepByStep):
     pass
 
 
-@under(*CELLS, has="G-single", promises=("snapshot-isolation",))
+@under(*CELLS, has="G-single", checked_properties=("snapshot-isolation",))
 class ReadsWithoutSnapshot(Optimistic):
     def txn(self, key, steps):
         if any(f != "r" for f, _, _ in steps):
@@ -141,7 +141,7 @@ class ReadsFromThePast(Optimistic):
         super().commit(key, written)
 
 
-@under(*CELLS, has="long forks", promises=("snapshot-isolation",))
+@under(*CELLS, has="long forks", checked_properties=("snapshot-isolation",))
 class ReplicatesLate(Optimistic):
     """Readers of one client see the first register late, and those of the other client all but that one."""
 
@@ -301,7 +301,7 @@ def selects(predicate, row, value):
 class Table(Store):
     """Works on a copy of a table, and commits unless the table has changed since."""
 
-    promises = ("serializable",)
+    checked_properties = ("serializable",)
 
     def select(self, key, rows, predicate):
         return {row: value for row, value in rows.items() if selects(predicate, row, value)}
