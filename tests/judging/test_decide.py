@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from splitbrain.backends.sim.environment import USUAL
 from splitbrain.faults.plan import PlannedFault
 from splitbrain.judging.repeats.decide import decide
-from splitbrain.judging.repeats.requests import OF_A_RUN, OF_A_SEARCH, OF_THIS_RUN, carry_out
+from splitbrain.judging.repeats.requests import OF_A_RUN, OF_A_SEARCH, OF_THIS_RUN, Purpose, carry_out
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.check_case import SimulatedRun
 from splitbrain.simulation.simulate import simulate
@@ -129,3 +129,14 @@ def test_an_outage_without_the_faults_of_a_known_finding_is_not_dropped():
 
     final = carry_out(requests, make)
     assert (word_for(final), final.without) == ("did-not-serve", ("kill",))
+
+
+@pytest.mark.costly
+def test_a_repeat_that_passes_does_not_take_the_place_of_a_violation():
+    def made(case):
+        return SimulatedRun.of(simulate(case, resolve(case)), resolve(case))
+
+    def make(request):
+        return made(CASES["correct"]() if request.purpose is Purpose.WITH_ITS_CONTROL else request.case)
+
+    assert word_for(carry_out(decide(made(CASES["falls silent"]()), OF_A_RUN), make)) == "LIVE"
