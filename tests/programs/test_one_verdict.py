@@ -41,6 +41,10 @@ def test_a_case_has_one_verdict(program, tmp_path):
     prepared = prepare(options)
     case = with_hash_seed(replace(prepared.spec, environment=USUAL), prepared.resolved.system)
     verdict, directory = execute_simulated(prepared, tmp_path, datetime.now(UTC), lambda *_, **__: None)
+    if any(gate.gate == "trace-repeats" and not gate.held for gate in verdict.gates):
+        # Its state outlives a run, so no two runs have the same case. It gets neither a pass nor a replay.
+        assert (verdict.valid, (directory.path / "replay.json").exists()) == ("unknown", False)
+        return
     kinds = tuple(violation.kind for violation in verdict.violations)
     of_run = kinds[:1] or has_outage(RunResult(system="", started="").with_verdict(directory.read_verdict()))
 
