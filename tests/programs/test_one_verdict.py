@@ -1,6 +1,8 @@
 """One case of each simulated program gets the same verdict from `run`, from a search and from `replay`."""
 
+import gc
 import re
+import warnings
 from datetime import UTC, datetime
 
 import pytest
@@ -12,6 +14,7 @@ from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.check_case import settle
 from splitbrain.simulation.programs import with_hash_seed
 from splitbrain.simulation.repetition import record, repeat
+from splitbrain.simulation.replay_file import read_replay
 from splitbrain.simulation.simulate import simulate
 from splitbrain.simulation.stored_run import execute_simulated
 from splitbrain.store.run_journals import RunResult
@@ -28,12 +31,21 @@ PROGRAMS = sorted(
 )
 
 
+@pytest.fixture(autouse=True)
+def without_leftovers():
+    """Collect the event loops that killed programs never closed, so that no later test is blamed for them."""
+    yield
+    with warnings.catch_warnings(action="ignore", category=ResourceWarning):
+        gc.collect()
+
+
 def shown_by(assessment):
     return assessment.kinds[:1] or bool(assessment.outage)
 
 
 @pytest.mark.slow
 @pytest.mark.sampled(12)
+@pytest.mark.filterwarnings("ignore:unclosed event loop:ResourceWarning")
 @pytest.mark.parametrize("program", PROGRAMS, ids=" ".join)
 def test_a_case_has_one_verdict(program, tmp_path):
     system, *settings = program
@@ -48,7 +60,9 @@ def test_a_case_has_one_verdict(program, tmp_path):
     kinds = tuple(violation.kind for violation in verdict.violations)
     of_run = kinds[:1] or has_outage(RunResult(system="", started="").with_verdict(directory.read_verdict()))
 
-    assert shown_by(repeat(record(case)).assessment) == of_run
+    # Only a failed run leaves a replay file.
+    replayed = read_replay(directory.path / "replay.json") if kinds else record(case)
+    assert shown_by(repeat(replayed).assessment) == of_run
     searched = settle(prepared.resolved, simulate(case, prepared.resolved))
     # Only a search goes on to prove or clear an outage.
     assert shown_by(searched.assessment) == of_run or (
