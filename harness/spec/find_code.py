@@ -76,7 +76,10 @@ def locate_code(
         as_it_was: whether a working copy that has changed is passed over.
         beside: the folder of the replay file that `spec` is from, if it is from one.
     """
-    named = {name: file for name in spec.references if (file := _file_of(name, code))}
+    # A module that can be imported is left to Python, unless the run's copy may have to stand in for it.
+    is_outdated = bool(migrations_in(directory.resolve() / CODE, code))
+    files = {name: _file_of(name, code, even_if_importable=is_outdated) for name in spec.references}
+    named = {name: file for name, file in files.items() if file}
     if beside is not None:
         spec = spec.renamed(lambda name: name if name in named else _near(name, beside))
     if not named:

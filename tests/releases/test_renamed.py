@@ -3,14 +3,20 @@
 import os
 import re
 import shutil
+from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from splitbrain import servers, systems
 from splitbrain.errors import UsageError
 from splitbrain.migrations.code import current_source
 from splitbrain.migrations.specs import current_description
+from splitbrain.plugins.allowed_code import digest
+from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.spec.find_code import find_code
 from splitbrain.spec.resolve import resolve_parts
+from splitbrain.spec.run_code import SourceFile
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.raft.system import RaftSystem
@@ -112,6 +118,20 @@ def test_reading_an_old_name_tells_the_new_one(holder, old, error, new):
     with pytest.raises(error, match=f"Write `{new}`"):
         getattr(holder, old)
     assert not hasattr(holder, "Misspelt")
+
+
+def test_a_run_of_an_importable_module_with_old_names_gets_its_migrated_copy(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.syspath_prepend(tmp_path)
+    run = tmp_path / "run"
+    (run / "code").mkdir(parents=True)
+    original = tmp_path / "outdated_store.py"
+    for file in (original, run / "code" / original.name):
+        file.write_text("class Mine:\n    promises = ()\n")
+    code = [SourceFile(original.name, str(original), digest(original))]
+    spec = replace(prepare(RunOptions("kv", "sim", seed=1)).spec, system="outdated_store:Mine")
+    found = Path(find_code(spec, code, run, as_it_was=True).system.removesuffix(":Mine"))
+    assert found.read_text() == "class Mine:\n    checked_properties = ()\n"
 
 
 @pytest.mark.slow
