@@ -247,18 +247,33 @@ def _rule_on_finished_container(
 
 
 def _rule_on_overdue_start(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Finding:
-    """Rule on a process that was killed for starting too slowly: an outage, unless there is an excuse."""
+    """Rule on a process that was killed for starting too slowly: an outage, unless there is an excuse.
+
+    It may have waited for a peer that is down. But nodes that all hang, as after a restart of all, share one
+    outage, and don't excuse each other.
+    """
     summary = f"{node.name} did not come up again: {incarnation.status}."
     evidence = {"nodes": [node.name], "time": incarnation.started, "errors": incarnation.status}
-    excuse = NOT_SKIPPED if incarnation.end - incarnation.started < facts.skip_idle else None
+    hanging_too = [
+        peer.name
+        for peer in facts.nodes.values()
+        if peer is not node and peer.is_down and (last := peer.lives[-1]).overdue
+        if last.end > incarnation.started and _excuse_for_late_start(facts, last) is None
+    ]
+    silence = Silence(incarnation.started, incarnation.end, [node.name, *hanging_too])
+    return Charge(Violation("LIVE", summary, evidence), silence, _excuse_for_late_start(facts, incarnation))
+
+
+def _excuse_for_late_start(facts: Facts, incarnation: IncarnationRecord) -> Excuse | None:
+    if incarnation.end - incarnation.started < facts.skip_idle:
+        return NOT_SKIPPED
     for fault in facts.faults:
         # A server may open its port only when it has reached its peers.
         injected = facts.injection_of(fault)
         was_on = injected is not None and injected < incarnation.end
         if was_on and (fault.ended or FOREVER) > incarnation.started + SETTLE:
-            excuse = excuse or Excuse(Cause.DID_NOT_SERVE, f"{fault.id} was on meanwhile")
-    silence = Silence(incarnation.started, incarnation.end, [node.name])
-    return Charge(Violation("LIVE", summary, evidence), silence, excuse)
+            return Excuse(Cause.DID_NOT_SERVE, f"{fault.id} was on meanwhile")
+    return None
 
 
 def never_worked(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
