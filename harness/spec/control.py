@@ -55,8 +55,15 @@ class Shards(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The nodes that served each key, by the name that `usual_refusals.use_of_key` gives it."""
 
 
+class Life(Struct, frozen=True, array_like=True):
+    """How far a process got before it exited, or before a fault or the end of the run came."""
+
+    duration: Count
+    requests: Count
+
+
 class Control(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """What a run without faults has shown of the refusals that a system has by design."""
+    """What a run without faults has shown of the refusals and exits that a system has by design."""
 
     standbys: Mapping[str, tuple[str, ...]] = {}
     """By kind of operation, the nodes that refused it while others served."""
@@ -64,6 +71,8 @@ class Control(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """By kind of operation, how many nodes served it at the same time."""
     shards: Shards | None = None
     limiter: Limiter | None = None
+    first_lives: Mapping[str, Life] = {}
+    """The first process of each server. `judging/rules/staying_up.py` holds its later ones to that."""
 
     @property
     def has_usual_refusals(self) -> bool:

@@ -5,7 +5,8 @@ from msgspec.structs import replace
 
 from splitbrain.backends.incarnations import KILL, STOP, ChildCrash
 from splitbrain.judging.rules.exits import crashes
-from splitbrain.judging.rules.staying_up import stay_up_time
+from splitbrain.judging.rules.staying_up import has_ended_on_a_wrong_guess, stay_up_time
+from splitbrain.spec.control import Control, Life
 from tests.judging.excused import judge_exits, judge_staying_up
 from tests.judging.stories import (
     ROT,
@@ -202,6 +203,27 @@ def test_a_restart_that_hangs_is_a_violation_unless_something_may_have_held_it_u
     assert ruled(record, **slow_to_begin) == "did-not-serve"
 
 
+def hanging(name, started):
+    return node(name, killed(), incarnation(started, started + 30, up=False, overdue=True))
+
+
+def rulings_on(*records, **more):
+    return outcome(judge_exits(facts(changed=records, now=90, **more)).objections)
+
+
+def test_nodes_that_all_hang_after_a_restart_do_not_excuse_each_other():
+    assert rulings_on(hanging("n1", 6), hanging("n2", 6.1), hanging("n3", 6.2)) == "LIVE LIVE LIVE"
+
+
+def test_a_node_may_wait_for_a_peer_that_was_given_up_before_it_started():
+    assert rulings_on(hanging("n1", 6), hanging("n2", 40)) == "LIVE did-not-serve"
+
+
+def test_a_node_may_wait_for_a_peer_that_hangs_under_a_fault():
+    cut = fault(5, 20, "n1", "partition")
+    assert rulings_on(hanging("n1", 6), hanging("n2", 21), faults=[cut]) == "did-not-serve did-not-serve"
+
+
 def stays_up(record, now, *attempts, **more):
     return outcome(judge_staying_up(facts(*attempts, changed=[record], now=now, **more), ns(4)))
 
@@ -267,11 +289,38 @@ def test_a_server_that_leaves_much_sooner_than_before_the_faults_is_in_a_crash_l
     assert (living_for(2, idle, later), living_for(3, idle, later)) == ("CRASH", "")
 
 
-def test_a_container_that_only_passes_its_health_check_may_leave_only_if_it_always_did():
-    def leaving_since(start):
-        return stays_up(node("n2", *loop(start, 36, obeyed=True), up_when="healthy"), 36, asked("n2", 0, 36))
+@pytest.mark.parametrize(
+    ("lives", "expected"),
+    [
+        ({}, ""),
+        ({"n2": Life(ns(45), 90)}, "CRASH"),
+        ({"n2": Life(ns(4), 90)}, ""),
+        ({"n2": Life(ns(45), 4)}, ""),
+        ({"n1": Life(ns(4), 90), "n2": Life(ns(45), 90)}, ""),
+        ({"w1": Life(ns(4), 90), "n2": Life(ns(45), 90)}, "CRASH"),
+    ],
+)
+def test_a_control_shows_how_far_a_server_gets_that_the_first_fault_killed_early(lives, expected):
+    record = node("n2", incarnation(0, 1, asked=KILL), *loop(2, 46, obeyed=True))
+    story = facts(
+        asked("n2", 0, 46),
+        changed=[record, worker()],
+        now=46,
+        faults=[fault(1, 2)],
+        control=Control(first_lives=lives),
+    )
+    assert outcome(judge_staying_up(story, ns(4))) == expected
+    assert has_ended_on_a_wrong_guess(story) == bool(expected)
 
-    assert (leaving_since(0), leaving_since(6)) == ("", "CRASH")
+
+def test_a_container_that_only_passes_its_health_check_may_leave_only_if_it_always_does():
+    def leaving(*lives, **more):
+        return stays_up(node("n2", *lives, up_when="healthy"), 36, **more)
+
+    after_a_kill = killed(), *loop(6, 36, obeyed=True)
+    leaves, stays = (Control(first_lives={"n2": Life(ns(seconds), 2 * seconds)}) for seconds in (2, 36))
+    assert leaving(*loop(0, 36, obeyed=True)) == leaving(*after_a_kill, control=leaves) == ""
+    assert leaving(*after_a_kill, control=stays) == "CRASH"
 
 
 def test_only_the_process_that_was_started_on_the_damage_may_find_it_late():

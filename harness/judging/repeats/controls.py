@@ -10,12 +10,16 @@ control.
 What the control shows is stored, and the run is judged by it. If nodes that serve also refuse by design, the
 run may have stopped too early, and its last reads were too fast. So it is made again, with that knowledge.
 
+A server that keeps exiting cleanly may be recycled by design, or broken by its restart. The same run shows
+how far its processes get when nothing disturbs them.
+
 A system that stops serving without any fault explains nothing. If it comes back by itself, as one with a
 quota for each minute does, nothing tells its outages from a fault's, and the verdict is UNKNOWN.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import Counter, defaultdict
 from dataclasses import replace
 from math import ceil
@@ -42,6 +46,7 @@ from ..rules.objections import seconds
 from ..rules.rates import spans_with_a_rise
 from ..rules.roles import calm_spans, serving_at_once, standbys_of
 from ..rules.service import judge_service
+from ..rules.staying_up import first_life, guessed_to_recycle
 from ..rules.thresholds import MIN_RECOVERIES, MIN_REFUSALS
 from ..rules.usual_refusals import Progress, UsualRefusals, error_of, use_of_key
 from ..second_runs import SecondRun
@@ -76,14 +81,22 @@ STRAY_SHARE = 0.01
 
 
 def needs_control(spec: RunSpec, judgement: Judgement) -> bool:
-    """Return whether a verdict depends on why nodes refuse, and no control has shown that yet."""
+    """Return whether a verdict depends on why nodes refuse or exit, and no control has shown that yet."""
     facts = judgement.facts
-    has_own_load = spec.plan.trials or facts.has_load_command or not (spec.operations is None or spec.closing)
-    if facts.control is not None or has_own_load:
+    has_own_operations = spec.plan.trials or not (spec.operations is None or spec.closing)
+    if facts.control is not None or has_own_operations:
+        return False
+    failed = {check.checker for check in judgement.checks if check.valid is False}
+    return bool(not failed and guessed_to_recycle(facts)) or _depends_on_refusals(spec, judgement, failed)
+
+
+def _depends_on_refusals(spec: RunSpec, judgement: Judgement, failed: set[str]) -> bool:
+    facts = judgement.facts
+    if facts.has_load_command:
         return False
     if facts.ending.deaf_nodes or facts.ending.lost_locks:
         return False  # no design explains those
-    if failed := {check.checker for check in judgement.checks if check.valid is False}:
+    if failed:
         return failed.issubset(CHECKS_OF_REFUSALS) and _has_refusals(facts)
     if has_outage(judgement, interrupted=False):
         return _has_refusals(facts)
@@ -121,6 +134,11 @@ def consult_control(spec: RunSpec, facts: Facts) -> Requests[SecondRun]:
     if spec.endpoints:
         return what_the_start_shows(facts)
     least = MIN_RECOVERIES * facts.recovery
+    if recycled := guessed_to_recycle(facts):
+        longest = max(facts.liveness_timeout_of(node.name) for node in recycled)
+        # Whatever a process gathers until it exits, it gets the time to gather that again.
+        duration = min(max(least, facts.now, 2 * longest) / SECOND, LONGEST_SECONDS)
+        return what_it_shows((yield from _without_faults(spec, round(duration, 3))))
     is_about_roles = spec.closing or not any(map(_is_refusal, _of_serving_nodes(facts.attempts.all)))
     lasted = 0 if is_about_roles else facts.ending.final or facts.now
     duration = round(max(least / SECOND, min(lasted / SECOND, LONGEST_SECONDS)), 3)
@@ -202,7 +220,9 @@ def what_it_shows(facts: Facts) -> SecondRun:
             "above that time."
         )
         return SecondRun(control=Control(), unsettled=why)
-    control = Control(shards=_shards(facts))
+    servers = [node for node in facts.nodes.values() if node.is_server and node.lives]
+    lives = {node.name: first_life(facts, node) for node in servers}
+    control = Control(shards=_shards(facts), first_lives=lives)
     if longest is None:
         control = structs.replace(control, limiter=_limiter(_without_usual_refusals(facts, control)))
     facts = _without_usual_refusals(facts, control)
@@ -295,7 +315,7 @@ def _shards(facts: Facts) -> Shards | None:
 
 def _limiter(facts: Facts) -> Limiter | None:
     """Return how nodes keep refusing a part of the requests for keys that they serve, if they do."""
-    attempts = _after_the_start(facts)
+    attempts = [attempt for attempt in _after_the_start(facts) if not _has_met_a_restart(facts, attempt)]
     served = {(attempt.last_node, use_of_key(attempt)) for attempt in attempts if attempt.status == "ok"}
     last_half = facts.before_faults.end // 2
     counts = Counter(
@@ -333,6 +353,16 @@ def _limiter(facts: Facts) -> Limiter | None:
         ),
         is_on_all_nodes=nodes == {attempt.last_node for attempt in limited},
     )
+
+
+def _has_met_a_restart(facts: Facts, attempt: Attempt) -> bool:
+    """Return whether an operation's node was between two processes, as a recycled server often is."""
+    node = facts.nodes.get(attempt.last_node)
+    if node is None or not node.lives:
+        return False
+    life = node.lives[max(0, bisect_right(node.lives, attempt.ended, key=lambda each: each.started) - 1)]
+    is_starting = life is not node.lives[0] and attempt.invoked <= (life.up or FOREVER)
+    return is_starting or life.end <= attempt.ended
 
 
 def _allowance(attempts: Sequence[Attempt], successes: int) -> Allowance:

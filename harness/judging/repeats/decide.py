@@ -3,7 +3,7 @@
 Each row applies as far as the caller's budget allows. A run is exact if it can be repeated step by step.
 
     if the run                                    then it is made             and the verdict is that of
-    depends on why nodes refuse                   without faults              the run, by what that shows
+    depends on why nodes refuse or exit           without faults              the run, by what that shows
     is exact, and has timeouts that are a         with longer timeouts        the run, by what that shows
       violation
     failed otherwise with those timeouts          with them, in full          the repeat
@@ -28,6 +28,7 @@ from ...verdict import Cause
 from ..assessment import Assessment
 from ..judge_run import judge_run
 from ..rules.missed_claims import missed_claims
+from ..rules.staying_up import has_ended_on_a_wrong_guess
 from .controls import consult_control, needs_control
 from .follow_up import follow_up, is_explained, was_only_hit_at_the_end, with_other_clients
 from .known_faults import milder_cases
@@ -128,8 +129,9 @@ def _with_its_control(run: JudgedRun) -> RunSpec | None:
     """Return the case together with what its control has shown, if that can change the verdict.
 
     A run that takes usual refusals for failures stops too early, and its last reads are too fast. One that
-    takes a broken node for a standby doesn't wait for a proof. But a run that is not exact may never show
-    again what it has shown, so it is kept if it has an outage or a violation even by its control.
+    takes a broken node for a standby, or a crash loop for recycling, doesn't wait for a proof. But a run that
+    is not exact may never show again what it has shown, so it is kept if it has an outage or a violation even
+    by its control.
     """
     case, assessment = run.made.case, run.assessment
     second_run = run.made.run.second_run
@@ -138,7 +140,9 @@ def _with_its_control(run: JudgedRun) -> RunSpec | None:
         return None
     passes = assessment.valid is True and all(gate.held for gate in assessment.judgement.gates)
     has_misjudged_refusals = control.changes_the_run if passes else control.has_usual_refusals
-    if run.made.is_exact:
+    if has_ended_on_a_wrong_guess(assessment.facts):
+        is_due = assessment.valid is not True and not assessment.kinds
+    elif run.made.is_exact:
         is_due = has_misjudged_refusals or bool(assessment.outage)
     else:
         is_due = has_misjudged_refusals and not assessment.kinds and not missed_claims(assessment.facts)

@@ -27,9 +27,9 @@ QUICK_TIMEOUT = 5.0
 class Purpose(Enum):
     """Why a run is made. Each value is what a user who waits for it is told."""
 
-    CONTROL = "nodes refused requests: repeating the run without faults, to see if they always do"
+    CONTROL = "nodes refused or exited: repeating the run without faults, to see if they always do"
     LONGER_TIMEOUTS = "requests timed out: repeating the run with clients that wait for longer"
-    WITH_ITS_CONTROL = "repeated, since nodes refuse by design"
+    WITH_ITS_CONTROL = "repeated with what the run without faults has shown"
     FAILING_REPEAT = "repeated, since it fails with clients that wait for longer"
     FOLLOW_UP = "repeated with enough time to prove or clear an outage"
     WITHOUT_KNOWN_FAULTS = "repeated without the faults that a known bug needs"

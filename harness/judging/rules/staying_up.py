@@ -10,7 +10,8 @@ time for which a node may fail to serve. With a timeout of 12 s:
 
 Some servers are recycled: they exit with status 0 after a number of requests or seconds. That is no crash
 loop for a worker of jobs, or for a server that already exited before the faults. Most processes of any other
-server must last half as long as the one before the faults, or get half as many requests.
+server must last half as long as an undisturbed one, or get half as many requests. The first fault comes too
+soon to show how far that gets, so the process before it only gives a guess, and a control run decides.
 """
 
 from __future__ import annotations
@@ -20,10 +21,10 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from ... import steps
+from ...spec.control import Life
 from ...verdict import Cause
 from .excuses import excuse_of_the_rig, harm_behind_exit
 from .exits import crash, never_came_up, never_worked
-from .facts import Facts, Span
 from .objections import Charge, Doubt, Excuse, Exit, Finding, seconds
 from .thresholds import (
     MAX_STAY_UP,
@@ -39,6 +40,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...backends.incarnations import IncarnationRecord, NodeRecord
+    from .facts import Facts, Span
 
 
 def stay_up_time(facts: Facts) -> int:
@@ -89,13 +91,10 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
     is_first_process = current.started <= 0 and current.ended is None  # nodes first start before time 0
     if is_first_process and node.shows_readiness:
         return None  # it was ready when the run began, and nothing has happened to it
-    restarted = [
-        incarnation for incarnation in node.lives if incarnation.restarts and incarnation.end >= quiet.start
-    ]
-    if _was_recycled(facts, node, restarted):
+    if _was_recycled(facts, node):
         return None
 
-    short_incarnations = _last_short_incarnations(restarted, quiet, liveness_timeout)
+    short_incarnations = _last_short_incarnations(_exits_after_faults(facts, node), quiet, liveness_timeout)
     longest_of_the_short = max(
         (_time_lived(incarnation, quiet) for incarnation in short_incarnations), default=0
     )
@@ -143,45 +142,90 @@ def _has_had_its_time(facts: Facts, latest: IncarnationRecord, liveness_timeout:
     return is_warming_up or latest.end - facts.horizon >= liveness_timeout
 
 
-def _was_recycled(facts: Facts, node: NodeRecord, exits: Sequence[IncarnationRecord]) -> bool:
-    """Return whether the last of some processes exited by design, as after a maximum number of jobs.
+def _exits_after_faults(facts: Facts, node: NodeRecord) -> list[IncarnationRecord]:
+    """Return the processes that have exited since the last fault, and were replaced by a restart policy."""
+    quiet = facts.after_faults
+    return [life for life in node.lives if quiet is not None and life.restarts and life.end >= quiet.start]
+
+
+def _clean_exits(facts: Facts, node: NodeRecord) -> list[IncarnationRecord]:
+    """Return those of them that exited cleanly after some work, but none unless the last one did."""
+    exits = _exits_after_faults(facts, node)
+    if not exits or not _has_exited_after_work(facts, node, exits[-1]):
+        return []
+    return [each for each in exits if _has_exited_after_work(facts, node, each)]
+
+
+def _was_recycled(facts: Facts, node: NodeRecord) -> bool:
+    """Return whether a node's last exit was by design, as after a maximum number of jobs.
 
     Such exits are not a crash loop.
     """
-    by_design = [each for each in exits if _has_exited_after_work(facts, node, each)]
-    if not by_design or by_design[-1] is not exits[-1]:
-        return False
-    # A server that only passes health checks shows no work done. It counts as recycled only if it already
-    # exited before the faults. One that listens on a port may also be compared with its first process.
-    exited_before_faults = any(
-        earlier.restarts and earlier.end <= facts.before_faults.end for earlier in node.lives
+    if _is_known_to_recycle(facts, node):
+        return bool(_clean_exits(facts, node))
+    return _gets_as_far(facts, node, _lives_in_control(facts, node) or [first_life(facts, node)])
+
+
+def guessed_to_recycle(facts: Facts) -> list[NodeRecord]:
+    """Return the servers that seem to exit by design, going only by their time before the first fault."""
+    return [
+        node
+        for node in facts.nodes.values()
+        if _clean_exits(facts, node) and not _is_known_to_recycle(facts, node)
+        if _gets_as_far(facts, node, [first_life(facts, node)])
+    ]
+
+
+def has_ended_on_a_wrong_guess(facts: Facts) -> bool:
+    """Return whether a run took exits for recycling, although its control shows that they are not."""
+    return not all(_was_recycled(facts, node) for node in guessed_to_recycle(facts))
+
+
+def _is_known_to_recycle(facts: Facts, node: NodeRecord) -> bool:
+    exited_before_faults = any(life.restarts and life.end <= facts.before_faults.end for life in node.lives)
+    return node.name in facts.jobs or exited_before_faults
+
+
+def first_life(facts: Facts, node: NodeRecord) -> Life:
+    """Return how far a node's first process got before the first fault."""
+    first = node.lives[0]
+    end = max(first.started, min(first.end, facts.before_faults.end))
+    return Life(end - first.started, _requests_during(facts, node, first.started, end))
+
+
+def _lives_in_control(facts: Facts, node: NodeRecord) -> list[Life]:
+    """Return the first lives of a node and of its peers, since their parts may have changed."""
+    lives = facts.control.first_lives if facts.control else {}
+    roles = {member.name: member.role for member in facts.members}
+    return [life for name, life in lives.items() if roles.get(name) == roles.get(node.name)]
+
+
+def _gets_as_far(facts: Facts, node: NodeRecord, undisturbed: Sequence[Life]) -> bool:
+    """Return whether most processes that exited cleanly got half as far as an `undisturbed` one.
+
+    They may then have met a limit on their age or their requests. One process shows little, since the final
+    operations bring many requests in a moment.
+    """
+    exits = _clean_exits(facts, node)
+    least_time = MIN_SHARE_OF_FIRST_INCARNATION * min(life.duration for life in undisturbed)
+    least_requests = max(1, MIN_SHARE_OF_FIRST_INCARNATION * min(life.requests for life in undisturbed))
+    far_enough = sum(
+        each.end - each.started >= least_time
+        or _requests_during(facts, node, each.up or each.started, each.end) >= least_requests
+        for each in exits
     )
-    if node.name in facts.jobs or exited_before_faults:
-        return True
-    # One process shows little, since the final operations bring many requests in a moment.
-    far_enough = sum(_got_as_far_as_at_first(facts, node, each) for each in by_design)
-    return node.up_when == "listening" and 2 * far_enough > len(by_design)
+    return 2 * far_enough > len(exits)
+
+
+def _requests_during(facts: Facts, node: NodeRecord, start: int, end: int) -> int:
+    track = facts.attempts.by_node.get(node.name)
+    return 0 if track is None else len(track.invoked_during(start, end))
 
 
 def _has_exited_after_work(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
-    """Return whether a process did some work, and then exited cleanly."""
-    worked = facts.first_work(node.name, incarnation.started)
+    """Return whether a process did some work or passed its health check, and then exited cleanly."""
+    worked = incarnation.up if node.up_when == "healthy" else facts.first_work(node.name, incarnation.started)
     return incarnation.obeyed and worked is not None and worked <= incarnation.end
-
-
-def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
-    """Return whether a restarted process lived at least half as long as the node's first process had.
-
-    It is also enough if it got half as many requests. The first process is measured only up to the first
-    fault. If the result is True, the later process may have exited by design, at a limit on its age or its
-    requests that the first one had not yet reached.
-    """
-    first = Span(node.lives[0].started, min(node.lives[0].end, facts.before_faults.end))
-    if incarnation.end - incarnation.started >= MIN_SHARE_OF_FIRST_INCARNATION * (first.end - first.start):
-        return True
-    requests_during = facts.attempts.by_node[node.name].invoked_during
-    requests = len(requests_during(incarnation.up or incarnation.started, incarnation.end))
-    return requests >= MIN_SHARE_OF_FIRST_INCARNATION * len(requests_during(*first))
 
 
 def _object_to_crash_loop(facts: Facts, node: NodeRecord, last: IncarnationRecord, exits: str) -> Finding:

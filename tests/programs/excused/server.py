@@ -96,7 +96,7 @@ def answer(kind, key, value=None):
         return {"done": True}
     if reply := refusal(kind, key):
         return reply
-    if habit == "recycled" and next(served) == 15:
+    if next(served) == {"recycled": 15, "recycled-later": 60}.get(habit):
         leave(0, "recycled", after=0.05)
     if address != store:
         reply = forward([kind, key, value])
