@@ -318,7 +318,7 @@ def test_a_container_that_only_passes_its_health_check_may_leave_only_if_it_alwa
         return stays_up(node("n2", *lives, up_when="healthy"), 36, **more)
 
     after_a_kill = killed(), *loop(6, 36, obeyed=True)
-    leaves, stays = (Control(first_lives={"n2": Life(ns(seconds), 2 * seconds)}) for seconds in (2, 36))
+    leaves, stays = (Control(first_lives={"n2": Life(ns(seconds), 0)}) for seconds in (2, 36))
     assert leaving(*loop(0, 36, obeyed=True)) == leaving(*after_a_kill, control=leaves) == ""
     assert leaving(*after_a_kill, control=stays) == "CRASH"
 

@@ -7,6 +7,7 @@ import pytest
 from splitbrain.generators import Completion
 from splitbrain.generators.dry_run import simulate
 from splitbrain.judging.remarks.not_tested import remarks_on_unchanged_keys
+from splitbrain.runner.key_rounds import KeyRounds
 from splitbrain.runner.read_back import Round, TimeBounds, visit_keys
 from tests.judging.stories import asked, ending, facts, ns
 
@@ -44,6 +45,12 @@ def test_when_it_is_late_every_key_is_changed_once_and_a_needed_one_through_each
     assert all(wrote)
     assert wrote[7] == {0, 1, 2}
     assert sum(map(len, wrote)) <= 35
+
+
+@pytest.mark.parametrize(("now", "end"), [(42, 46), (46, 48), (60, 61)])
+def test_the_rounds_share_the_time_until_a_quarter_past_the_limit(now, end):
+    rounds = KeyRounds(None, None, None, {}, lambda: facts(now=now), None, None, ns(40))
+    assert rounds._bounds({"7"}, rounds=2, at_least=ns(10)) == TimeBounds(ns(end), ns(now + 10), {"7"})
 
 
 def test_a_leader_changes_all_keys_if_its_standbys_refuse():
