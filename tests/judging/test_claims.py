@@ -124,7 +124,7 @@ def test_a_pass_names_the_outage_of_a_leader_that_clients_could_not_reach(tmp_pa
     named = about_longest_outage(
         [RunResult(system="raft", started="", seed=1).with_verdict(stored(verdict)), shorter]
     )
-    assert named.partition("with seed 1: ")[2] in verdict["remarks"]
+    assert named.endswith("during cut; allowed, as clients were cut off (raft, seed 1)")
 
 
 @pytest.mark.costly
