@@ -174,7 +174,7 @@ def test_the_fault_takes_effect_beside_ours_and_stands_in_the_plan(typed, exampl
     record = record_of(ended)
     assert {entry["fault"] for entry in record["spec"]["plan"]["faults"]} == {"kill", own}
     frozen = [fault for fault in record["outcome"]["faults"] if fault["fault"] == own]
-    assert len(frozen) >= 2
+    assert {(fault["took_effect"], fault["has_ended"]) for fault in frozen} == {(True, True)}
 
 
 @pytest.mark.slow

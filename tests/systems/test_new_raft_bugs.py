@@ -184,7 +184,7 @@ SCHEDULES = {
     raft_truncated_members: {"LC", "SMS", "LIN", "WORD"},
     raft_early_read: {"LIN"},
     raft_removed_leader_counts: {"LC", "SMS", "LIN", "WORD"},
-    sharded_snapshot_merged: {"LIN"},
+    sharded_snapshot_merged: {"LIN", "WORD"},
     sharded_read_after_move: {"LIN"},
 }
 each_schedule = pytest.mark.parametrize("schedule", SCHEDULES)

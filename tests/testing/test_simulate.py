@@ -48,7 +48,7 @@ def test_a_sound_system_passes_and_what_was_done_is_counted(stores):
     assert result.outcomes["ok"] > 100
     assert result.steps > result.outcomes["ok"]
     assert sum(result.extent["nodes"].values()) == 12
-    assert str(result).startswith("No violation in 12 runs: ")
+    assert str(result).startswith("No violation in 12 runs. ")
 
 
 @pytest.mark.slow
@@ -173,7 +173,7 @@ def test_a_node_that_loses_what_it_answered_is_detected(stores, name, tmp_path):
     ],
 )
 def test_a_node_that_no_process_could_run_is_a_crash_that_says_why(stores, name, sentence, tmp_path):
-    with pytest.raises(ViolationFound, match=f"(?s)CRASH.*{sentence}"):
+    with pytest.raises(ViolationFound) as raised:
         simulate(
             getattr(stores, name),
             nodes=1,
@@ -183,6 +183,8 @@ def test_a_node_that_no_process_could_run_is_a_crash_that_says_why(stores, name,
             shrink_seconds=0,
             directory=tmp_path,
         )
+    assert "CRASH" in raised.value.kinds
+    assert sentence in " ".join(str(raised.value).split())
 
 
 @pytest.mark.slow
