@@ -175,8 +175,12 @@ def test_a_search_keeps_it_too_at_the_latest_when_the_next_one_begins(night, num
     assert not list(night.folder.glob("store/.explore-*"))
 
 
+class Killed(BaseException):
+    """Stands for a kill, since nothing catches it."""
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("ending", [KeyboardInterrupt, SystemExit])
+@pytest.mark.parametrize("ending", [KeyboardInterrupt, Killed])
 def test_a_campaign_that_is_stopped_while_it_shrinks_has_its_reports(tmp_path, monkeypatch, capfd, ending):
     def stop(*_):
         raise ending
@@ -186,7 +190,7 @@ def test_a_campaign_that_is_stopped_while_it_shrinks_has_its_reports(tmp_path, m
     monkeypatch.setattr(results, "_shrink_failing", stop)
     Path("night.toml").write_text(f'runs = 3\nseed = 0\n[[tests]]\nsystem = "{volatile}:Volatile"\n')
     words = ["campaign", "night.toml", "--jobs=1", "--allow", str(volatile), "--junit=copy.xml"]
-    with suppress(SystemExit):  # which stands for a kill
+    with suppress(Killed):
         assert main(words) == 1
     assert "<failure" in Path("copy.xml").read_text()
     capfd.readouterr()

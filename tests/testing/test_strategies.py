@@ -84,7 +84,9 @@ def test_settings_operations_and_faults_shrink_together_and_are_remembered(tmp_p
     tried, failure = run_test(strategy, tmp_path, **remembering)
     smallest = tried[-1]
     assert smallest.settings == {"limit": 300}
-    assert [(each["f"], each["value"]) for each in smallest.operations] == [("write", 301), ("read", None)]
+    # A crash at the node's nth effect needs the reads before it, so their number depends on the draw.
+    assert [each["value"] for each in smallest.operations if each["f"] == "write"] == [301]
+    assert smallest.operations[-1]["f"] == "read"
     assert len(incidents(smallest.spec)) == 1
     if smallest.spec.environment != EVEN:
         # Hypothesis changes one thing at a time. It can't even out the network if the read needs its delay.
