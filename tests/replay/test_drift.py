@@ -69,7 +69,8 @@ def test_a_failure_that_is_gone_shows_the_checks_of_a_run_that_passed(name, is_d
     verdict = retest(read_replay(REPLAYS / f"{name}.json"), bugs=(), seconds=PATIENT).verdict
     told = " ".join(render_verdict(verdict.stored).split())
     assert told.startswith("VALID The failure is gone")
-    assert ("nothing was tested" in told, "runs were too small" in told) == (not is_decided,) * 2
+    assert all(check.valid is True for check in verdict.stored.checks) == is_decided
+    assert ("runs were too small" in told) == (not is_decided)
 
 
 @pytest.mark.slow

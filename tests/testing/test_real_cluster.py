@@ -110,11 +110,8 @@ def test_the_commands_of_a_failure_work_as_they_are_printed(tmp_path, monkeypatc
     cluster.kill("n1")
     with pytest.raises(ViolationFound) as failure:
         cluster.check()
-    printed = dict(re.findall(r"^(report|repeat): splitbrain (.*)", str(failure.value), re.MULTILINE))
-    assert {label: command(*shlex.split(line)) for label, line in printed.items()} == {
-        "report": 0,
-        "repeat": 1,
-    }
+    printed = map(shlex.split, re.findall(r"^(?:next:)? +splitbrain (.*)", str(failure.value), re.MULTILINE))
+    assert {words[0]: command(*words) for words in printed} == {"report": 0, "replay": 1}
 
 
 @pytest.mark.slow
