@@ -7,6 +7,7 @@ from tests.fixtures.times import (
     excess,
     first_half,
     recorded_times,
+    slowness_of,
     times_in,
 )
 
@@ -18,6 +19,12 @@ def test_the_cases_of_a_function_are_summed_and_a_repeated_test_counts_once():
 
 def test_the_times_of_a_slow_machine_are_scaled():
     assert times_in("9.00 s a.py::f\n1.50 s a.py::g\n", slowness=3) == {"a.py::f": [3.0, 1], OTHERS: [0.5, 1]}
+
+
+def test_only_functions_with_as_many_cases_as_before_show_how_slow_a_machine_is():
+    recorded = {"a.py::same": [10, 2], "a.py::grown": [10, 2], "a.py::gone": [10, 1], OTHERS: [5, 9]}
+    times = {"a.py::same": [30, 2], "a.py::grown": [90, 3], "a.py::new": [70, 1], OTHERS: [50, 9]}
+    assert slowness_of(times, recorded) == 3
 
 
 def test_a_long_test_gets_a_shard_to_itself():
