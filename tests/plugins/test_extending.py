@@ -168,12 +168,13 @@ def test_the_workload_runs_on_a_system_of_ours_and_on_its_own_key_alone(typed):
 
 @pytest.mark.slow
 def test_the_fault_takes_effect_beside_ours_and_stands_in_the_plan(typed, examples):
-    ended = typed(FREEZE, *SIMULATED)
+    ended = typed(FREEZE, *SIMULATED, "--time-limit", 45)  # time for more than the basics
     assert ended.code == 0, ended.verdict.get("reason")
     own = f"{examples}/freeze_leader.py:FreezeLeader"
     record = record_of(ended)
     assert {entry["fault"] for entry in record["spec"]["plan"]["faults"]} == {"kill", own}
     frozen = [fault for fault in record["outcome"]["faults"] if fault["fault"] == own]
+    assert len(frozen) >= 2
     assert {(fault["took_effect"], fault["has_ended"]) for fault in frozen} == {(True, True)}
 
 
