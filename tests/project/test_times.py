@@ -27,6 +27,11 @@ def test_only_functions_with_as_many_cases_as_before_show_how_slow_a_machine_is(
     assert slowness_of(times, recorded) == 3
 
 
+def test_a_function_that_became_slower_does_not_pass_for_a_slow_machine():
+    recorded = {name: [10, 1] for name in "abc"}
+    assert slowness_of({"a": [20, 1], "b": [20, 1], "c": [900, 1]}, recorded) == 2
+
+
 def test_a_long_test_gets_a_shard_to_itself():
     tests = ["a.py::long", *(f"a.py::short[{case}]" for case in range(6))]
     part_of = balanced(tests, 2, {"a.py::long": [60, 1], "a.py::short": [60, 6]})
