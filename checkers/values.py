@@ -96,8 +96,8 @@ def show(value: Any, around: Collection[int] = ()) -> str:
     if isinstance(value, dict) and _is_shallow(value):
         return f"{{{_some_parts([*value.items()], _show_entry, ())}}}"
     length = f" ({len(value):,} characters)" if isinstance(value, str) else ""
-    kept = (MAX_SHOWN_CHARS - len(f"...{length}")) // 2
-    return printable(f"{text[:kept]}...{text[-kept:]}{length}")
+    kept = (MAX_SHOWN_CHARS - len(f"…{length}")) // 2
+    return printable(f"{text[:kept].rstrip()}…{text[-kept:].lstrip()}{length}")
 
 
 def _is_shallow(value: Any, depth: int = MAX_CUT_DEPTH) -> bool:

@@ -16,6 +16,7 @@ from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
 from .json_text import encode, parse
+from .shortening import beginning_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -131,7 +132,7 @@ class Conversation:
                     return Message(self.node, value["dest"], value["body"])
                 return Message(src, value["dest"], value["body"], b"" if "id" in value else line)
             problem = "has no object as `body`" if has_dest else "has no string as `dest`"
-        shown = line[:MAX_QUOTED_CHARS].decode(errors="replace") + "..." * (len(line) > MAX_QUOTED_CHARS)
+        shown = beginning_of(line.decode(errors="replace"), MAX_QUOTED_CHARS)
         where = f"on line {self.lines_printed:,} of its output"
         raise ProgramError(f"{self.node} printed {where} {shown!r}, which {problem}: {EXPECTED}")
 
@@ -150,5 +151,5 @@ class Conversation:
             for line in self._held_requests:
                 self._write(line)
         elif body.get("type") != "init_ok":  # some programs send it twice
-            shown = encode(body)[:MAX_QUOTED_CHARS]
+            shown = beginning_of(encode(body), MAX_QUOTED_CHARS)
             raise ProgramError(f"{self.node} answered `{kind}` with {shown}; expected `{kind}_ok`")

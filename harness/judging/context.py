@@ -35,6 +35,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.isolation.evidence import described
 from splitbrain.checkers.values import listed
+from splitbrain.systems.shortening import beginning_of
 
 from ..support.typed_json import to_json
 
@@ -159,7 +160,7 @@ def _describe_operations(
         fields["time"] = _seconds(operation.time)
         fields["end_time"] = _seconds(operation.end_time)
         if operation.error is not None:
-            fields["error"] = str(operation.error)[:MAX_ERROR_CHARACTERS]
+            fields["error"] = beginning_of(str(operation.error), MAX_ERROR_CHARACTERS)
         if operation.client is not None:
             fields["client"] = operation.client
         if operation.by_line:

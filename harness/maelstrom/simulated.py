@@ -18,6 +18,7 @@ from splitbrain.systems.program_protocol import (
 )
 from splitbrain.systems.service import Service
 from splitbrain.systems.service.refusals import stop
+from splitbrain.systems.shortening import beginning_of
 
 from ..backends.sim.programs import SOURCE
 
@@ -117,5 +118,5 @@ class MaelstromNode(Service):
             self.effects.append(Reply(dest, body.get("in_reply_to"), body, self.awaited_record()))  # type: ignore[arg-type]  # it may be anything
         elif dest not in self._unknown:
             self._unknown.add(dest)
-            why = f"there is no node or service {dest[:80]!r}"
+            why = f"there is no node or service {beginning_of(dest, 80)!r}"
             self.process.note("dropped", message=body["type"], src=message.src, why=why)

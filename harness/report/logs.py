@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from splitbrain.systems.shortening import end_of_file
+
 from ..agent.exits import without_colours
 from ..support.log_lines import open_log
 from .text import printable
@@ -40,6 +42,5 @@ def log_tails(directory: RunDirectory) -> Iterator[LogTail]:
 def last_lines(log: Path) -> list[str]:
     """Return the lines in the last `TAIL_BYTES` of a log, safe to print."""
     with open_log(log) as file:
-        file.seek(max(0, file.seek(0, 2) - TAIL_BYTES))
-        tail = without_colours(file.read().decode("utf-8", "replace")).rstrip()
+        tail = without_colours(end_of_file(file, TAIL_BYTES)).rstrip()
     return [printable(line) for line in tail.expandtabs().split("\n")] if tail else []

@@ -46,7 +46,7 @@ def shorten(text: str, longest: int) -> str:
         return text
     head = (longest - 1) * 2 // 3
     tail = longest - 1 - head
-    return text[:head] + "…" + (text[-tail:] if tail else "")
+    return text[:head].rstrip() + "…" + (text[-tail:].lstrip() if tail else "")
 
 
 def as_json(value: Any, longest: int = 60) -> str:
@@ -77,7 +77,7 @@ def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> lis
         initial_indent=first,
         subsequent_indent=" " * len(first) if rest is None else rest,
         break_on_hyphens=False,
-        break_long_words="https://" not in text,  # a link has to stay whole
+        break_long_words=False,  # a link has to stay whole, and so does a secret until it is masked
     )
     return [line.replace("\N{NO-BREAK SPACE}", " ") for line in lines] or [first.rstrip()]
 

@@ -32,6 +32,8 @@ import sys
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, TypeAlias
 
+from splitbrain.systems.shortening import beginning_of
+
 from ..errors import UsageError
 
 if TYPE_CHECKING:
@@ -169,7 +171,8 @@ class Inspection:
         return answer
 
     def _reason(self, answer: Unknown) -> str:
-        return " ".join(self.endpoint.scrub(answer.reason).split())[:ERROR_CHARACTERS].rstrip(". ")
+        reason = " ".join(self.endpoint.scrub(answer.reason).split())
+        return beginning_of(reason, ERROR_CHARACTERS).rstrip(". ")
 
     def lack_of_connections(self, free: int, limit: str) -> Answer:
         """Return `Present` if the test may take over three quarters of the server's `free` connections.

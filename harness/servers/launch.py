@@ -10,6 +10,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.shortening import beginning_of
+
 from ..errors import UsageError
 from ..plugins.allowed_code import CODE, run_with_copy
 from ..plugins.source_files import line_of, source_of
@@ -246,7 +248,7 @@ def place_in_adapter(system: type[Servers], method: str, error: BaseException) -
 
 def error_text(error: BaseException, scrub: Callable[[object], str] = str) -> str:
     """Name an exception on one line of limited length. `scrub` takes passwords out before the cut."""
-    message = " ".join(scrub(error).split())[:300]
+    message = beginning_of(" ".join(scrub(error).split()), 300)
     return f"{type(error).__name__}: {message}" if message else type(error).__name__
 
 

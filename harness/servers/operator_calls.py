@@ -13,6 +13,8 @@ from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.shortening import beginning_of
+
 from .launch import blame, error_text
 from .roles import clients_roles
 from .sessions import PROGRAMMING_ERRORS, Caller, Session
@@ -133,4 +135,4 @@ def _as_evidence(result: Any) -> Any:
             return result
     except (TypeError, ValueError, RecursionError):
         pass
-    return repr(result)[:RESULT_CHARACTERS]
+    return beginning_of(repr(result), RESULT_CHARACTERS)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import Complete
 from splitbrain.systems.errors import ABORT, refusal
+from splitbrain.systems.shortening import beginning_of
 
 from ..errors import UsageError
 from ..plugins.source_files import is_ours, source_of
@@ -260,7 +261,7 @@ class Session:
         if isinstance(error, PROGRAMMING_ERRORS) or _is_slip(type(self._adapter), error):
             mistake = blame(type(self._adapter), method, error)
             if line := _failing_line(type(self._adapter), error):
-                mistake = f"{mistake} The line is `{scrub(line)[:MAX_LINE_CHARACTERS]}`."
+                mistake = f"{mistake} The line is `{beginning_of(scrub(line), MAX_LINE_CHARACTERS)}`."
             return Complete(outcome, error=mistake, fields={ADAPTERS_MISTAKE: True})
         return Complete(outcome, error=error_text(error, scrub), fields=fields)
 

@@ -234,7 +234,7 @@ def _mask_file(file: Path, path: Path, secrets: Secrets, withheld: Withheld) -> 
     is_code = path.parts[0] == CODE
     if secrets.withheld and file.suffix == ".json" and not (is_code or is_data(path) or is_log(path)):
         withhold_in_document(file, secrets)
-    if file.suffix != ".html" and not holds_secret(file, secrets):
+    if file.suffix != ".html" and not holds_secret(file, secrets, at_cuts=True):
         return True
     if is_log(path):
         mask_log(file, secrets)

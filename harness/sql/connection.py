@@ -9,6 +9,8 @@ from queue import SimpleQueue
 from threading import Thread
 from typing import TYPE_CHECKING, Any, TypeAlias
 
+from splitbrain.systems.shortening import beginning_of
+
 from ..errors import UndecidedError, UsageError
 
 if TYPE_CHECKING:
@@ -156,7 +158,8 @@ class Connection:
 
     def _scrubbed(self, error: Exception) -> StatementError:
         message = " ".join(_BELOW_THE_MESSAGE.sub("", self.endpoint.scrub(error)).split())
-        scrubbed = StatementError(message[:ERROR_CHARACTERS].rstrip(".!") or type(error).__name__)
+        message = beginning_of(message, ERROR_CHARACTERS).rstrip(".!")
+        scrubbed = StatementError(message or type(error).__name__)
         scrubbed.is_conflict = self._engine.is_conflict(error)
         return scrubbed
 

@@ -85,7 +85,7 @@ def is_data(path: Path) -> bool:
 
 def mask_log(file: Path, secrets: Secrets) -> None:
     """Mask a log in place, which needs no room on the disk."""
-    if holds_secret(file, secrets):
+    if holds_secret(file, secrets, at_cuts=True):
         with mapped(file, is_writable=True) as data:
             if data is not None:
                 secrets.overwrite(data)
@@ -93,7 +93,7 @@ def mask_log(file: Path, secrets: Secrets) -> None:
 
 def mask_json_file(file: Path, secrets: Secrets, *, spares_data: bool = False) -> None:
     """Mask a file of JSON or JSON lines. With `spares_data`, only the errors of a history are masked."""
-    if holds_secret(file, secrets):
+    if holds_secret(file, secrets, at_cuts=True):
         text = file.read_bytes().decode("utf-8", "surrogateescape")
         masked = mask_json(text, secrets, has_data=file.name in WITH_DATA, spares_data=spares_data)
         if masked != text:
@@ -119,11 +119,10 @@ def mask_json(text: str, secrets: Secrets, *, has_data: bool = False, spares_dat
         masked = secrets.mask(string, is_strict=is_strict)
         return found[0] if masked == string else json.dumps(masked)
 
-    lines = text.split("\n")
-    return "\n".join(
-        _STRING.sub(mask, line) if not has_data or secrets.find(line.encode(errors="replace")) else line
-        for line in lines
-    )
+    def needs_masking(line: str) -> bool:
+        return not has_data or bool(secrets.find(line.encode(errors="replace"), at_cuts=True))
+
+    return "\n".join(_STRING.sub(mask, line) if needs_masking(line) else line for line in text.split("\n"))
 
 
 def mask_page(page: str, secrets: Secrets) -> str:
@@ -145,8 +144,11 @@ def mask_page(page: str, secrets: Secrets) -> str:
     return "".join(pieces)
 
 
-def holds_secret(file: Path, secrets: Secrets) -> bool:
-    """Return whether a file has a secret, or a file in it does if it is an archive."""
+def holds_secret(file: Path, secrets: Secrets, *, at_cuts: bool = False) -> bool:
+    """Return whether a file has a secret, or a file in it does if it is an archive.
+
+    `at_cuts` is as for `Secrets.find`. It may match by chance, so no file is left out for that.
+    """
     with suppress(OSError, EOFError, zipfile.BadZipFile):
         if file.suffix == ".zip":
             with zipfile.ZipFile(file) as archive:
@@ -154,7 +156,7 @@ def holds_secret(file: Path, secrets: Secrets) -> bool:
         if file.suffix == ".gz":
             return bool(secrets.find(gzip.decompress(file.read_bytes())))
     with mapped(file) as data:
-        return data is not None and bool(secrets.find(data))
+        return data is not None and bool(secrets.find(data, at_cuts=at_cuts))
 
 
 @contextmanager

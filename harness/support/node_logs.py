@@ -20,6 +20,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.shortening import ELLIPSIS, beginning_of
 
 from ..agent.exits import without_colours
 from ..agent.log_times import LOG_NAME, LOG_TIMES, POLL_SECONDS
@@ -118,6 +119,8 @@ class NodeLog(NamedTuple):
             # Skip the rest of a line that the seek has cut.
             offset += len(file.readline(BYTES_AFTER)) if offset else 0
             lines = file.read(size_then + BYTES_AFTER - offset).splitlines(keepends=True)
+            if lines and file.read(1) and not lines[-1].endswith(b"\n"):
+                lines[-1] = lines[-1].rstrip() + ELLIPSIS.encode()
         for line in lines:
             if text := without_colours(line.decode("utf-8", "replace")).rstrip():
                 yield LogLine(times[min(bisect_right(sizes, offset), len(times) - 1)], self.node, text)
@@ -138,7 +141,7 @@ class NodeLog(NamedTuple):
                 news.setdefault(kind, line)
         # An error may be logged for each request, and is still no routine.
         chosen = most_telling([*news.values()], logged, most, lambda line: bool(COMPLAINT.search(line.text)))
-        return [line.text[:MAX_LINE_CHARACTERS] for line in chosen]
+        return [beginning_of(line.text, MAX_LINE_CHARACTERS) for line in chosen]
 
 
 class RunClocks(Protocol):

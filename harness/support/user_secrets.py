@@ -26,6 +26,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import quote, quote_plus, unquote
 
+from .finding_ids import without_variable_parts
 from .secret_parts import Parts
 
 if TYPE_CHECKING:
@@ -124,7 +125,8 @@ class Secrets:
         self._by_beginning: dict[bytes, list[bytes]] = defaultdict(list)
         self._parts = Parts()
         self._placeholders_of: Counter[str] = Counter()
-        self._after_name: dict[re.Pattern[bytes], str] = {}
+        self._patterns: dict[re.Pattern[bytes], str] = {}
+        """The placeholder for the first group of each pattern."""
         self._ordinary: dict[bytes, str] = {}
         """The values that are not masked everywhere, each with its name."""
 
@@ -163,7 +165,7 @@ class Secrets:
                 self._ordinary[os.fsencode(piece)] = plain_name(name)
                 before = rf"""(?<!\w){re.escape(after or name)}(?:[\\"' \t=:,]|&#?\w+;)+"""
                 pattern = re.compile(os.fsencode(rf"{before}({re.escape(piece)})(?!\w)"))
-                self._after_name[pattern] = f"[secret {plain_name(name)}]"
+                self._patterns[pattern] = f"[secret {plain_name(name)}]"
         for word in words:  # a server may print only the token of an address
             if len(word) >= MIN_PART_CHARACTERS and not is_weak(word):
                 self._add_forms(name, word, "", is_withheld=True)
@@ -171,15 +173,20 @@ class Secrets:
     def _add_forms(
         self, name: str, value: str, number: str, *, is_withheld: bool, words: Iterable[str] = ()
     ) -> None:
-        escaped = dict.fromkeys((value, *_escaped(value)))
-        for form in escaped | dict.fromkeys(_encoded(value)):
+        readable = dict.fromkeys((value, *_escaped(value), *_in_a_signature(value)))
+        for form in readable | dict.fromkeys(_encoded(value)):
             if (data := os.fsencode(form)) not in self._forms:
                 placeholder = self._new_placeholder(name, number * (form == value))
                 may_be_chance = (form == value and is_weak(value)) or len(form) < MIN_SECRET_CHARACTERS
                 self._forms[data] = _Form(placeholder, may_be_chance, is_withheld)
                 self._by_beginning[data[:MIN_WITHHELD_CHARACTERS]].append(data)
-                if form in escaped and not may_be_chance:
+                if form in readable:
+                    self._parts.add_ends(data)
+                if form in readable and not may_be_chance:
                     self._parts.add(data, placeholder, map(os.fsencode, words))
+        if len(parts := os.fsencode(value).split()) > 1:  # a report may wrap it
+            wrapped = rb"\s+".join(map(re.escape, parts))
+            self._patterns[re.compile(b"(%s)" % wrapped)] = f"[secret {plain_name(name)}]"
         if is_weak(value):
             self._ordinary[os.fsencode(value)] = plain_name(name)
 
@@ -237,11 +244,14 @@ class Secrets:
             if not is_generated and re.fullmatch(r"[^\s=]+", text.strip()):
                 self.add(file.name, text.strip())
 
-    def find(self, data: bytes | mmap, *, is_strict: bool = False, is_code: bool = False) -> list[Place]:
+    def find(
+        self, data: bytes | mmap, *, is_strict: bool = False, is_code: bool = False, at_cuts: bool = False
+    ) -> list[Place]:
         """Return where secrets stand, in order and without overlaps.
 
         With `is_strict`, only the secrets that can't be there by chance and have their own placeholder.
-        With `is_code` too, no withheld value.
+        With `is_code` too, no withheld value. With `at_cuts`, also what may be left of a secret where we have
+        shortened a text, with an empty placeholder.
         """
         found = [
             Place(start, start + len(text), form.placeholder)
@@ -257,8 +267,10 @@ class Secrets:
             for each in _PASSWORD_FIELD.finditer(data):
                 if not _is_well_known(each[each.lastindex or 0]):
                     found.append(Place(*each.span(each.lastindex or 0), "[secret password]"))
-            for pattern, placeholder in self._after_name.items():
+            for pattern, placeholder in self._patterns.items():
                 found += [Place(*each.span(1), placeholder) for each in pattern.finditer(data)]
+        if at_cuts:
+            found += [Place(start, end, "") for start, end in self._parts.at_cuts(data)]
         places: list[Place] = []
         for place in sorted(found, key=lambda place: (place.start, -place.end)):
             if not places or place.start >= places[-1].end:
@@ -290,10 +302,10 @@ class Secrets:
         data = text.encode("utf-8", "surrogatepass")
         pieces = []
         end = 0
-        for place in self.find(data, is_strict=is_strict, is_code=is_code):
+        for place in self.find(data, is_strict=is_strict, is_code=is_code, at_cuts=not is_strict):
             pieces += [data[end : place.start], place.placeholder.encode()]
             end = place.end
-            self.masked.add(name_in(place.placeholder))
+            self._note_masked(place.placeholder)
         return b"".join([*pieces, data[end:]]).decode("utf-8", "surrogatepass") if pieces else text
 
     def mask_code(self, text: str) -> str:
@@ -305,8 +317,12 @@ class Secrets:
 
     def overwrite(self, data: mmap) -> None:
         """Overwrite each secret in a log with stars, which keeps the offsets."""
-        for start, end, placeholder in self.find(data):
+        for start, end, placeholder in self.find(data, at_cuts=True):
             data[start:end] = re.sub(rb"[^\n]", b"*", data[start:end])
+            self._note_masked(placeholder)
+
+    def _note_masked(self, placeholder: str) -> None:
+        if placeholder:
             self.masked.add(name_in(placeholder))
 
     def _new_placeholder(self, name: str, number: str) -> str:
@@ -333,6 +349,17 @@ def _escaped(value: str) -> Iterator[str]:
     yield html.escape(in_html)  # a page may quote a file in XML
     yield in_html.replace("&quot;", "&#34;").replace("&#x27;", "&#39;")
     yield re.sub(r"([\\`*_\[\]<>|~&#!])", r"\\\1", value)
+
+
+def _in_a_signature(value: str) -> Iterator[str]:
+    """Yield what the signature of a crash keeps of a value with digits, such as `p@ss!_` of `p@ss!Word9`."""
+    kept = without_variable_parts(value)
+    if (
+        len(value.split()) == 1
+        and not is_place(value)
+        and len(kept) - kept.count("_") >= MIN_WITHHELD_CHARACTERS
+    ):
+        yield kept
 
 
 def _encoded(value: str) -> Iterator[str]:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, NoReturn
 
 from ..external import ExternalError
 from ..json_text import encode, parse
+from ..shortening import beginning_of, end_of_file
 from .protocol import VERSION, read_effects
 
 if TYPE_CHECKING:
@@ -29,7 +30,7 @@ EXIT_SECONDS = 5.0
 """How long a program may take to exit after its input or output was closed."""
 
 MAX_LINE_BYTES = 64 << 20
-SHOWN_BYTES = 200
+SHOWN_CHARACTERS = 200
 SHOWN_STDERR_LINES = 20
 CAUSE = re.compile(r"panic|fatal|error|exception|assert", re.IGNORECASE)
 """Marks the line of standard error that most likely says why a program ended."""
@@ -168,7 +169,7 @@ class Process:
         return f"the {event['event']} event{about.get(event['event'], str)()}"
 
     def _unexpected(self, line: bytes, expected: str) -> NoReturn:
-        shown = line[:SHOWN_BYTES].decode(errors="replace") + ("..." if len(line) > SHOWN_BYTES else "")
+        shown = beginning_of(line.decode(errors="replace"), SHOWN_CHARACTERS)
         hint = "" if line.lstrip().startswith(b"{") else " (logs belong on standard error)"
         raise ExternalError(
             f"{self.name} answered {self.event_name()} with {shown!r}; expected {expected}{hint}"
@@ -177,12 +178,12 @@ class Process:
     def _fail(self, what: str) -> NoReturn:
         lines: list[str] = []
         if self._stderr is not None:
-            self._stderr.seek(max(0, os.fstat(self._stderr.fileno()).st_size - (1 << 14)))
-            lines = list(filter(str.strip, self._stderr.read().decode(errors="replace").splitlines()))
+            lines = list(filter(str.strip, end_of_file(self._stderr, 1 << 14).splitlines()))
         # A stack trace is indented, and may come after the cause or before it.
         heads = [line for line in lines[-3 * SHOWN_STDERR_LINES :] if not line[0].isspace() and ": " in line]
         causes = list(filter(CAUSE.search, heads)) or lines
-        error = ExternalError(f"{self.name} {what}", causes[-1][: 2 * SHOWN_BYTES] if causes else "")
+        cause = beginning_of(causes[-1], 2 * SHOWN_CHARACTERS) if causes else ""
+        error = ExternalError(f"{self.name} {what}", cause)
         if lines:
             error.add_note("\n".join(["The end of its standard error:", *lines[-SHOWN_STDERR_LINES:]]))
         raise error

@@ -26,6 +26,7 @@ from dataclasses import KW_ONLY, dataclass, field
 from typing import TYPE_CHECKING, ClassVar
 
 from ..json_text import encode
+from ..shortening import beginning_of
 from .sockets import MAX_CONNECTIONS, Connection, Sockets
 from .streams import begin_connect
 from .wire import (
@@ -273,8 +274,9 @@ class Port(ABC):
         if why:
             self._broken += 1
             if self._broken <= REPORTED_CLOSES or self._broken % REPORTED_CLOSES == 0:
-                owner = (connection.owner or "an unknown sender")[:MAX_REASON_CHARS]
-                self.closed(f"{self.kind} of {owner} closed: {why[:MAX_REASON_CHARS]}", self._broken)
+                owner = beginning_of(connection.owner or "an unknown sender", MAX_REASON_CHARS)
+                reason = beginning_of(why, MAX_REASON_CHARS)
+                self.closed(f"{self.kind} of {owner} closed: {reason}", self._broken)
 
 
 @dataclass(eq=False, kw_only=True)

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from ..contract import SECOND, BaseNode, Body, Effect, Json, Note
 from ..outbox import label
 from ..program import Program
+from ..shortening import beginning_of
 from .clock import date, read_clock, readings
 from .connections import ClientPort, Links, PeerPort
 from .driver import Driver
@@ -139,7 +140,7 @@ class Runtime:
         )
         if torn is not None:
             self._log(f"dropped a torn record at byte {recovered.size} of the log: it was never synced")
-            self._note("torn-tail-dropped", {"at": recovered.size, "text": torn[:200]})
+            self._note("torn-tail-dropped", {"at": recovered.size, "text": beginning_of(torn, 200)})
         self._driver.start(recovered.records, torn, self._config.seed)
         self._flush()
         if self._driver.known_repeats:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ..crash import describe_crash
 from ..errors import CRASH, TEMPORARILY_UNAVAILABLE, error_body
+from ..shortening import beginning_of
 
 if TYPE_CHECKING:
     import asyncio
@@ -100,7 +101,7 @@ class OperationRunner:
     def _error_body(self, error: BaseException) -> Body:
         if self._remote and not _sent.get()[0] and _was_refused(error):
             return error_body(TEMPORARILY_UNAVAILABLE, "connection refused")
-        return error_body(CRASH, describe_crash(error)[:MAX_ERROR_LENGTH])
+        return error_body(CRASH, beginning_of(describe_crash(error), MAX_ERROR_LENGTH))
 
 
 def _answer_body(operation: dict[str, Json], result: object) -> Body:

@@ -4,6 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.judging.rules.exits import REASON_CHARACTERS
+from splitbrain.store.findings.crashes import MAX_MESSAGE_CHARACTERS
+from splitbrain.support.log_lines import MAX_LINE_CHARACTERS
 from tests.end_to_end.test_harmless_values import splitbrain, unpacked
 from tests.servers.own_servers import Redis, servers
 
@@ -77,6 +80,16 @@ def test_the_variables_of_a_simulated_node_stay_here(passed_on):
     Path("simulated.py").write_text(SIMULATED)
     words = ["./simulated.py:Simulated", "--on=sim", "--faults=none", "--time-limit=1"]
     assert passed_on(words, {"NAMED": "velvet-walrus-hums", "UNNAMED": VALUE}) == []
+
+
+@pytest.mark.parametrize("limit", [REASON_CHARACTERS, MAX_MESSAGE_CHARACTERS, MAX_LINE_CHARACTERS])
+def test_the_few_characters_that_a_shortened_text_has_of_a_secret_stay_here(passed_on, limit):
+    filling = "." * (limit - len("RuntimeError: can't reach ") - 5)
+    Path("simulated.py").write_text(SIMULATED.replace("reach ", f"reach {filling}"))
+    words = ["./simulated.py:Simulated", "--on=sim", "--faults=none", "--time-limit=1"]
+    assert passed_on(words, {"NAMED": "velvet-walrus-hums", "UNNAMED": VALUE}) == []
+    files = (file for file in Path("out").rglob("*") if file.is_file())
+    assert [file for file in files if b"..Z" in unpacked(file.read_bytes())] == []
 
 
 @pytest.mark.cluster

@@ -24,6 +24,7 @@ from splitbrain.systems.runtime.notes_file import NotesFile
 from splitbrain.systems.runtime.streams import LOOPBACK
 from splitbrain.systems.runtime.triggers import Triggers
 from splitbrain.systems.runtime.wire import MAX_PEER_LINE_BYTES
+from splitbrain.systems.shortening import beginning_of
 
 from ..json_pipe import JsonPipe
 from ..network.host_links import EVERYWHERE
@@ -277,7 +278,7 @@ class ProgramProcess(NodeProcess):
     def _undeliverable(self, message: Message) -> None:
         if message.dest not in self._unknown and len(self._unknown) < MAX_UNKNOWN_DESTINATIONS:
             self._unknown.add(message.dest)
-            why = f"there is no node or service {message.dest[:80]!r}"
+            why = f"there is no node or service {beginning_of(message.dest, 80)!r}"
             self._note("dropped", {"message": message.body.get("type"), "src": message.src, "why": why})
 
     def _reject(self, sentence: str) -> None:

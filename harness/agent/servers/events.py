@@ -28,6 +28,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.runtime.notes_file import NOTES
+from splitbrain.systems.shortening import beginning_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -44,7 +45,7 @@ QUIET_POLL_SECONDS, POLL_SECONDS = 0.025, 0.005
 
 MAX_LINE_BYTES = 1 << 20
 MAX_DEPTH = 50
-QUOTED_BYTES = 200
+QUOTED_CHARACTERS = 200
 READ_BYTES = 1 << 18
 """What one look takes from a file, so that a flood of events doesn't hold up the agent."""
 LINGER_NS = 1_000_000_000
@@ -264,4 +265,5 @@ def _bad(why: str, line: bytes, *, may_hide: bool = False) -> tuple[str, dict[st
     Its field `hides` says whether the line may have been an assertion or the event of a job.
     """
     hides = [word for word in ("assert", "job-") if may_hide or word.encode() in line]
-    return BAD_EVENT, {"why": why, "text": line[:QUOTED_BYTES].decode(errors="replace"), "hides": hides}
+    text = beginning_of(line.decode(errors="replace"), QUOTED_CHARACTERS)
+    return BAD_EVENT, {"why": why, "text": text, "hides": hides}

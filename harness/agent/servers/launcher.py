@@ -31,6 +31,8 @@ from functools import partial
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, NoReturn
 
+from splitbrain.systems.shortening import beginning_of, end_of_file
+
 from .. import process_tree
 from ..bootstrap import MARK
 from ..clock.static_clocks import Tracer
@@ -152,10 +154,8 @@ class Launcher:
 
         def report(code: int | None, status: str) -> None:
             with output:
-                output.seek(max(0, output.seek(0, os.SEEK_END) - MAX_OUTPUT_BYTES))
-                ended(
-                    {"code": code, "status": status, "output": output.read().decode(errors="replace").strip()}
-                )
+                text = end_of_file(output, MAX_OUTPUT_BYTES).strip()
+                ended({"code": code, "status": status, "output": text})
 
         def exited(code: int) -> None:
             child.returncode = code
@@ -295,7 +295,7 @@ class Launcher:
                 printed.seek(0)
                 found = re.search(r".*\d.*", printed.read(1 << 16).decode(errors="replace"))
                 if found and not child.returncode:
-                    return found[0].strip()[:MAX_VERSION_CHARACTERS]
+                    return beginning_of(found[0].strip(), MAX_VERSION_CHARACTERS)
         return ""
 
     def _await_port(self, last_attempt: float, strangers: int = 0) -> None:

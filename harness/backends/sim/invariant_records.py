@@ -10,6 +10,7 @@ from msgspec import Struct
 
 from splitbrain.systems.invariant import name_of
 from splitbrain.systems.json_text import encode
+from splitbrain.systems.shortening import ELLIPSIS, beginning_of
 
 if TYPE_CHECKING:
     from splitbrain.systems.invariant import Invariant, Outgoing
@@ -51,7 +52,7 @@ class Breach(Struct, frozen=True, forbid_unknown_fields=True):
         """Return the record of a broken invariant, with the offending message described in words."""
         verb, _, kind = said.label.partition(" ")
         fields = ", ".join(
-            f"{name} {_shortened(encode(value))}"
+            f"{name} {beginning_of(encode(value), MAX_VALUE_CHARACTERS)}"
             for name, value in said.fields.items()
             if name not in UNTOLD_FIELDS
         )
@@ -61,9 +62,8 @@ class Breach(Struct, frozen=True, forbid_unknown_fields=True):
             "note": f"noted `{kind}`{details}",
             "answer": f"answered a client with `{said.fields.get('type')}`{details}",
         }
-        return Breach(
-            said.node, what[verb], said.time, time, after, shorten(explanation, MAX_EXPLANATION_CHARACTERS)
-        )
+        explanation = shorten(explanation, MAX_EXPLANATION_CHARACTERS, placeholder=ELLIPSIS)
+        return Breach(said.node, what[verb], said.time, time, after, explanation)
 
 
 class InvariantRecord(Struct, frozen=True, forbid_unknown_fields=True):
@@ -88,7 +88,3 @@ class InvariantRecord(Struct, frozen=True, forbid_unknown_fields=True):
         return InvariantRecord(
             name_of(invariant), shorten(first_paragraph, 300), is_built_in, claims, breach, error
         )
-
-
-def _shortened(text: str) -> str:
-    return text if len(text) <= MAX_VALUE_CHARACTERS else f"{text[: MAX_VALUE_CHARACTERS - 1]}…"

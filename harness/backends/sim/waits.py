@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING
 
+from splitbrain.systems.shortening import beginning_of
+
 from .trace import PROBE, last_second
 
 if TYPE_CHECKING:
@@ -56,7 +58,7 @@ def _requests(entries: Sequence[TraceEntry], node: str) -> str:
         return "answered no request"
     if len(refusals) < len(replies):
         return "answered some requests"
-    text = Counter(refusals).most_common(1)[0][0].replace(node, "it")[:MAX_TEXT_CHARS]
+    text = beginning_of(Counter(refusals).most_common(1)[0][0].replace(node, "it"), MAX_TEXT_CHARS)
     which = "every request" if len(refusals) >= requests else "some requests, and answered no other"
     return f'refused {which} ("{text}")' if text else f"refused {which}"
 

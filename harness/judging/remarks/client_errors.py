@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.histories.history import STATUSES
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.shortening import beginning_of
 
 from ...verdict import Aside
 from ..rules.attempts import commonest_errors, was_served
@@ -54,7 +55,7 @@ def _with_errors(history: History) -> list[Operation]:
 
 
 def _short(error: str) -> str:
-    return error if len(error) <= MAX_ERROR_CHARACTERS else f"{error[:MAX_ERROR_CHARACTERS]}…"
+    return beginning_of(error, MAX_ERROR_CHARACTERS)
 
 
 def nothing_succeeded(history: History) -> list[str]:

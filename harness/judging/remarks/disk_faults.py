@@ -28,6 +28,7 @@ from math import inf
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
+from splitbrain.systems.shortening import beginning_of
 
 from ...backends.events import DiskPoint, NodeGaveUp
 from ...store.findings.shapes import SIGNATURE
@@ -226,7 +227,8 @@ def remarks_on_exits(allowed_exits: Sequence[NodeGaveUp]) -> list[str]:
     last_exits = {(stop.node, stop.disk): stop for stop in allowed_exits}
     for key, last in last_exits.items():
         times = f" {counts[key]:,} times" if counts[key] > 1 else ""
-        last_words = f": {last.reason[:REASON_CHARACTERS].removesuffix('.')}" if last.reason else ""
+        reason = beginning_of(last.reason, REASON_CHARACTERS).removesuffix(".")
+        last_words = f": {reason}" if reason else ""
         remarks.append(
             f"{last.node} stopped{times} on its {last.disk} disk, which is not a violation "
             f"({last.status}){last_words}."

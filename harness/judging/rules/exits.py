@@ -39,6 +39,7 @@ from msgspec.structs import replace
 
 from splitbrain.checkers.result import Violation
 from splitbrain.systems.request import advice_on_crash
+from splitbrain.systems.shortening import beginning_of
 
 from ... import steps
 from ...agent.exits import is_crash, is_fatal_signal, is_unclean_stop, reason
@@ -304,5 +305,5 @@ def never_came_up(node: NodeRecord, incarnation: IncarnationRecord, how: str) ->
 
 
 def _last_words(incarnation: IncarnationRecord) -> str:
-    line = reason(incarnation.log)[:REASON_CHARACTERS].removesuffix(".")
+    line = beginning_of(reason(incarnation.log), REASON_CHARACTERS).removesuffix(".")
     return f": {line}" if line else ""

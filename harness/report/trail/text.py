@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.systems.contract import Received, Send, Started, TimerFired
+from splitbrain.systems.shortening import beginning_of
 
 from ...search.diagnosis.cause.state import attribute_of
 from ...search.diagnosis.cause.watching import NotWatchedError, watch_lines, watch_states
@@ -261,4 +262,4 @@ def _wrapped(text: str, width: int, head: str) -> list[str]:
 
 
 def _cut(line: str, width: int) -> str:
-    return printable(line if len(line) <= width else f"{line[: width - 1]}…")
+    return printable(line if len(line) <= width else beginning_of(line, width - 1))

@@ -37,6 +37,7 @@ from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.shortening import end_of
 
 from ...agent.servers.events import SETUP_COMPLETE
 from ...agent.servers.sandbox import Sandbox
@@ -238,7 +239,7 @@ class CommandClients(Clients):
         # Without a code it was killed with its container, or for its timeout. That is no fault of its own.
         outcome = "info" if code is None else "fail" if code else "ok"
         error = None if outcome == "ok" else f"{status}\n{output}".strip()
-        self._running.pop(what["ticket"])([outcome, output.rpartition("\n")[2][-200:], error, {}])
+        self._running.pop(what["ticket"])([outcome, end_of(output.rpartition("\n")[2], 200), error, {}])
         return True
 
     def perform(self, ticket: int, action: Action) -> bool:

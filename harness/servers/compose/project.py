@@ -21,6 +21,8 @@ import tempfile
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.shortening import end_of
+
 from ...errors import UsageError, meant, writing
 from ..images import Image, check_tools
 from .building import build_images
@@ -53,7 +55,8 @@ def read_project(files: Sequence[Path], without: Sequence[str] = ()) -> dict[str
     words = [*(word for file in files for word in ("--file", str(file))), "config", "--format", "json"]
     done = run_tool([*_compose(), *words])
     if done.returncode:
-        raise UsageError(f"Compose can't read {names}: {' '.join(done.stderr.split())[-500:].rstrip('.')}.")
+        why = end_of(" ".join(done.stderr.split()), 500).rstrip(".")
+        raise UsageError(f"Compose can't read {names}: {why}.")
     sys.stderr.writelines(f"{line}\n" for line in done.stderr.splitlines() if "obsolete" not in line)
     project: dict[str, Any] = json.loads(done.stdout.replace("$$", "$"))  # its output can be read again
     services = project.get("services", {})

@@ -12,6 +12,8 @@ from http.client import HTTPConnection, HTTPSConnection
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import urlsplit
 
+from splitbrain.systems.shortening import beginning_of
+
 from .. import Failed
 from .form import METHODS
 from .templates import arguments, fill
@@ -45,7 +47,7 @@ class Reply(NamedTuple):
         return re.search(answer.match, self.text) if expected else None
 
     def __str__(self) -> str:
-        return f"status {self.status}: {self.text[:MAX_QUOTED_CHARS]!r}"
+        return f"status {self.status}: {beginning_of(self.text, MAX_QUOTED_CHARS)!r}"
 
 
 class DescribedSession:

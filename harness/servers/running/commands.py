@@ -27,6 +27,8 @@ from contextlib import suppress
 from threading import Event, Thread
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.shortening import end_of
+
 from ...agent.node_process import describe_exit
 from ..endpoints import HIDDEN, PASSWORD
 
@@ -97,7 +99,7 @@ class Shell:
         if self._log is not None:
             with suppress(OSError), self._log.open("a", encoding="utf-8") as log:
                 log.write(f"{time.strftime('%FT%T')} $ {command}\n{text}".rstrip() + f"\n({status})\n")
-        return {"code": code, "status": status, "output": text[-MAX_OUTPUT_CHARACTERS:]}
+        return {"code": code, "status": status, "output": end_of(text, MAX_OUTPUT_CHARACTERS)}
 
 
 def _wait(process: subprocess.Popen[bytes], timeout: float, cancelled: Event | None) -> int | None:

@@ -19,7 +19,10 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from splitbrain.systems.shortening import beginning_of
+
 from ...agent.exits import BACKTRACE, PYTHON_TRACEBACK, is_cause, last_sentence
+from ...support.finding_ids import without_variable_parts
 
 FRAMES = 3
 """How many frames name a crash. Callers further out differ by chance."""
@@ -67,8 +70,6 @@ _NO_NEWS = re.compile(
 """Matches log lines that give no reason for an exit."""
 _THREAD = re.compile(r"""^thread '[^']*' (\(\d+\) )?|^Exception in thread "[^"]*" """)
 """The thread's name, which Rust and Java put before a message."""
-_VARIABLE = re.compile(r"""0x[0-9a-f]+|"[^"]*"|(?<!\w)'[^']*'|(?<![\w.])/[^\s:,)]+|\b[\w-]*\d[\w.-]*""")
-"""What differs from run to run in a message: addresses, quoted texts, paths, and words with digits."""
 
 
 class Cause(NamedTuple):
@@ -93,7 +94,7 @@ class Cause(NamedTuple):
 
         Addresses, paths, quoted texts and words with digits in the message are replaced by `_`.
         """
-        return " < ".join([" ".join(_VARIABLE.sub("_", self.message).split()), *self.frames])
+        return " < ".join([without_variable_parts(self.message), *self.frames])
 
 
 def cause_of(status: str, log: str, *, with_handler: bool = False) -> Cause:
@@ -120,7 +121,7 @@ def cause_of(status: str, log: str, *, with_handler: bool = False) -> Cause:
             last_words = last_words[-1:] if "SIGABRT" in status else []
         message = _LOG_PREFIX.sub("", _error_in(last_words)) or status
         frames = _frames(lines, trampoline) if any(line.startswith(BACKTRACE) for line in lines) else []
-    message = re.sub(r" ?\b0x[0-9a-f]+", "", message)[:MAX_MESSAGE_CHARACTERS]
+    message = beginning_of(re.sub(r" ?\b0x[0-9a-f]+", "", message), MAX_MESSAGE_CHARACTERS)
     return Cause(message.strip().removesuffix("."), tuple(frames[:FRAMES]))
 
 

@@ -6,6 +6,7 @@ import re
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.shortening import beginning_of
 
 from ...support.log_lines import MAX_LINE_CHARACTERS
 from ...support.node_logs import LAG_SECONDS, NodeLog, most_telling
@@ -37,7 +38,7 @@ def lines_of_trial(log: NodeLog, trial: Trial, record: TrialRecord, every: Seque
     ]
     # Routine lines are close too, since they show the order of events.
     chosen = most_telling(lines, logged, MAX_LINES, lambda line: 2 if own.search(line.text) else 1)
-    return [line.text[:MAX_LINE_CHARACTERS] for line in chosen]
+    return [beginning_of(line.text, MAX_LINE_CHARACTERS) for line in chosen]
 
 
 def _naming(trials: Sequence[Trial]) -> re.Pattern[str]:

@@ -27,6 +27,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.shortening import beginning_of
 
 from ...faults.trials import HOLDS, REPLY_HAS_DATA, REPLY_NAMES_KEY, RIVAL_SECONDS, STALL, Trial, TrialCall
 from ...generators import lift
@@ -379,4 +380,4 @@ def _result_of(operation: Ordered) -> str:
     result = json.dumps(operation.done.error or operation.done.value, sort_keys=True)
     if operation.call.key is not None:
         result = result.replace(str(operation.call.key), "KEY")
-    return result[:MAX_RESULT_CHARACTERS]
+    return beginning_of(result, MAX_RESULT_CHARACTERS)
