@@ -17,6 +17,7 @@ from ... import steps
 from ...faults.base import not_promised
 from ...judging.conclusion.summary import Summary, about_known, about_longest_outage, conclude_runs
 from ...judging.conclusion.tally import by_reason
+from ...judging.remarks.message_order import about_inherited_order
 from ...judging.rules.objections import Doubt
 from ...spec.members import read_members
 from ...store.findings.titles import best_title
@@ -62,6 +63,8 @@ def verdict_of(
     remark = f"{about_known(known)} {not_promised(space.system, space.faults)}".strip()
     summary = _conclude(space, progress, is_known)
     outage = about_longest_outage(run.result for run in progress.case_runs) if summary.valid is True else ""
+    failed = (run.result for run in progress.case_runs if run.findings)
+    order = about_inherited_order(space.system, {fault for result in failed for fault in result.faults})
     return summary.stated(
         RealVerdict,
         remark,
@@ -80,7 +83,7 @@ def verdict_of(
         suspicions=tuple(_suspicion(suspicion, progress) for suspicion in progress.tally.suspicions.values()),
         remarks=(
             *_first_alarm(progress),
-            *filter(None, [progress.stuck, outage]),
+            *filter(None, [progress.stuck, outage, order]),
             *(remarks_on_variations(space) if summary.valid is True else ()),
             *progress.optional.remarks,
         ),
