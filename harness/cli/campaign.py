@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from ..backends.capabilities import is_simulated
 from ..campaign.absent_hosts import HOST_WAIT_SECONDS
 from ..campaign.cluster import RECONNECT_SECONDS
 from ..campaign.dry_run import outline_of
@@ -19,9 +20,11 @@ from ..campaign.totals import Totals
 from ..commands.which_code import say_if_no_revision
 from ..errors import VALID, UndecidedError, UsageError, is_disk_refusal
 from ..plugins import registry
+from ..plugins.source_files import is_ours
 from ..report.campaign import CampaignLine, render_campaign, render_dry_run
 from ..report.card.of_campaign import card_of_campaign
 from ..runner.deployment import take_turn
+from ..support.hash_seed import pin_any_hash_seed
 from ..support.resources import workers
 from .options import (
     BUDGET,
@@ -123,6 +126,11 @@ def campaign(
         outline = outline_of(opened)
         emit(as_json(outline) if json_output else render_dry_run(outline))
         return VALID
+    simulated = (
+        registry.find("systems", test.system).value for test in opened.tests if is_simulated(test.on)
+    )
+    if not all(map(is_ours, simulated)):
+        pin_any_hash_seed()
     for name in opened.record.revisions:
         say_if_no_revision(registry.find("systems", name).value, console())
     if opened.remark:

@@ -2,6 +2,8 @@
 
 import json
 import os
+import subprocess
+import sys
 
 import pytest
 
@@ -51,6 +53,26 @@ def test_a_replay_has_the_hash_seed_that_its_run_had(splitbrain, tmp_path, monke
     monkeypatch.setenv("PYTHONHASHSEED", "4")
     again = splitbrain("replay", ended.run, cwd=tmp_path)
     assert (again.code, again.verdict["trace"]["recorded"]) == (1, True)
+
+
+@pytest.mark.slow
+def test_a_campaign_stores_its_hash_seed_and_its_finding_is_replayed_with_it(
+    splitbrain, tmp_path, monkeypatch
+):
+    monkeypatch.delenv("PYTHONHASHSEED", raising=False)
+    (tmp_path / "mine.py").write_text(STORE.format(forgets="True"))
+    (tmp_path / "night.toml").write_text('hours = 0.1\n[[tests]]\nsystem = "./mine.py:Mine"\nruns = 2\n')
+    assert splitbrain("campaign", "night.toml", "--allow=.", cwd=tmp_path).code == 1
+    (own,) = {
+        json.loads(run.read_text())["origin"]["hash_seed"] for run in tmp_path.glob("**/mine/*/run.json")
+    }
+    assert own is not None
+    order = subprocess.check_output(
+        [sys.executable, "-c", "print(hash('a'))"], env={"PYTHONHASHSEED": str(own)}
+    )
+    (tmp_path / "mine.py").write_text(STORE.format(forgets=f"hash('a') == {int(order)}"))
+    again = splitbrain("findings", "replay", cwd=tmp_path)
+    assert again.code == 1, again.out + again.err
 
 
 @pytest.mark.slow
