@@ -20,6 +20,8 @@ MIN_WIDTH, MAX_WIDTH = 40, 160
 GAP = "  "
 MIN_COLUMN_WIDTH = 18
 """A column is made no narrower than this to fit a table; if that is not enough, rows become paragraphs."""
+MIN_MARKED_WIDTH = 8
+"""A narrower column has no room to mark where a word is broken."""
 _UNBREAKABLE = re.compile(r"\d s\b|\b\w{1,12} -> \w{1,12}\b|(?<=\s)--[a-z-]+ '[^']{1,60}'")
 """Text that stays on one line, such as `3 s`, `1 -> 2` and an option with a quoted value."""
 _BREAKS = re.compile(r"[\t\n\r]+")
@@ -71,15 +73,22 @@ def number(value: float) -> str:
 
 def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> list[str]:
     """Break a text into lines; `first` goes before the first, `rest` (default: blanks) before the others."""
+    rest = " " * len(first) if rest is None else rest
+    text = _UNBREAKABLE.sub(lambda found: found[0].replace(" ", "\N{NO-BREAK SPACE}"), printable(text))
+    room = width - max(len(first), len(rest))
+    may_break = "https://" not in text  # a link has to stay whole
+    if may_break and len(text) > room >= MIN_MARKED_WIDTH:
+        text = " ".join(_in_pieces(word, room) for word in text.split(" "))
     lines = _wrapped(
-        _UNBREAKABLE.sub(lambda found: found[0].replace(" ", "\N{NO-BREAK SPACE}"), printable(text)),
-        width,
-        initial_indent=first,
-        subsequent_indent=" " * len(first) if rest is None else rest,
-        break_on_hyphens=False,
-        break_long_words=False,  # a link has to stay whole, and so does a secret until it is masked
+        text, width, first, subsequent_indent=rest, break_on_hyphens=False, break_long_words=may_break
     )
     return [line.replace("\N{NO-BREAK SPACE}", " ") for line in lines] or [first.rstrip()]
+
+
+def _in_pieces(word: str, room: int) -> str:
+    """Break a word that fits on no line. The breaks are marked like cuts, since the word may be a secret."""
+    size = room - 2
+    return word if len(word) <= room else "… …".join(word[at : at + size] for at in range(0, len(word), size))
 
 
 def _wrapped(text: str, width: int, initial_indent: str = "", **options: Any) -> list[str]:

@@ -117,7 +117,7 @@ def test_colour_marks_the_word_alone_and_only_on_request(invalid):
 @pytest.mark.parametrize("width", [40, 60, 100, 160])
 def test_no_line_is_wider_than_the_terminal_but_what_is_there_to_be_copied(invalid, width):
     lines = render_verdict(typed(StoredVerdict, invalid), width=width, colour=False).split("\n")
-    assert all(len(line) <= width or "store/raft" in line for line in lines)
+    assert [line for line in lines if len(line) > width and "store/raft" not in line] == []
 
 
 def test_violations_beyond_the_first_of_their_kind_get_a_sentence_each_and_the_rest_a_count(two_leaders):
