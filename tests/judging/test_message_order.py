@@ -36,6 +36,10 @@ def test_only_a_system_that_inherited_the_claim_is_told(system, faults, is_told)
     [
         pytest.param(["run", "--on=sim", "--faults=reorder", "--time-limit=3"], marks=pytest.mark.costly),
         pytest.param(["explore", "--runs=40", "--jobs=1"], marks=pytest.mark.slow),
+        pytest.param(
+            ["explore", "--on=local", "--faults=reorder", "--shrink=0"],
+            marks=[pytest.mark.slow, pytest.mark.cluster],
+        ),
     ],
 )
 def test_a_protocol_that_relies_on_order_is_told_how_to_withdraw_the_claim(words, splitbrain, tmp_path):

@@ -45,7 +45,7 @@ RUN = (
 
 @pytest.mark.slow
 def test_a_replay_has_the_hash_seed_that_its_run_had(splitbrain, tmp_path, monkeypatch):
-    monkeypatch.delenv("PYTHONHASHSEED", raising=False)
+    monkeypatch.setenv("PYTHONHASHSEED", "random")  # a fork would have a known one
     (tmp_path / "mine.py").write_text(STORE.format(forgets="not self.note('hash', of=hash('a') % 10**9)"))
     ended = splitbrain(*RUN, cwd=tmp_path)
     assert ended.code == 1
@@ -59,7 +59,7 @@ def test_a_replay_has_the_hash_seed_that_its_run_had(splitbrain, tmp_path, monke
 def test_a_campaign_stores_its_hash_seed_and_its_finding_is_replayed_with_it(
     splitbrain, tmp_path, monkeypatch
 ):
-    monkeypatch.delenv("PYTHONHASHSEED", raising=False)
+    monkeypatch.setenv("PYTHONHASHSEED", "random")  # a fork would have a known one
     (tmp_path / "mine.py").write_text(STORE.format(forgets="True"))
     (tmp_path / "night.toml").write_text('hours = 0.1\n[[tests]]\nsystem = "./mine.py:Mine"\nruns = 2\n')
     assert splitbrain("campaign", "night.toml", "--allow=.", cwd=tmp_path).code == 1
@@ -73,6 +73,20 @@ def test_a_campaign_stores_its_hash_seed_and_its_finding_is_replayed_with_it(
     (tmp_path / "mine.py").write_text(STORE.format(forgets=f"hash('a') == {int(order)}"))
     again = splitbrain("findings", "replay", cwd=tmp_path)
     assert again.code == 1, again.out + again.err
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+def test_real_nodes_do_not_inherit_the_hash_seed_of_a_campaign(splitbrain, tmp_path, monkeypatch):
+    monkeypatch.setenv("PYTHONHASHSEED", "random")  # a fork would have a known one
+    (tmp_path / "simulated.py").write_text(STORE.format(forgets="False").replace('"mine"', '"other"'))
+    (tmp_path / "mine.py").write_text(STORE.format(forgets="'PYTHONHASHSEED' in os.environ"))
+    (tmp_path / "night.toml").write_text(
+        '[[tests]]\nsystem = "./simulated.py:Mine"\nruns = 1\n'
+        '[[tests]]\nsystem = "./mine.py:Mine"\non = "local"\nfaults = "none"\ntime-limit = 2\nruns = 1\n'
+    )
+    ended = splitbrain("campaign", "night.toml", "--allow=.", cwd=tmp_path)
+    assert (ended.verdict["runs"], ended.verdict["findings"]) == (2, [])
 
 
 @pytest.mark.slow
