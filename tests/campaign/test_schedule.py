@@ -98,6 +98,16 @@ def test_each_real_test_gets_the_runs_for_a_pass_and_the_weights_share_the_rest(
     assert counts[0] > 500
 
 
+def test_a_real_test_that_was_interrupted_still_gets_the_runs_for_a_pass():
+    night = Night(plan.Test(system="kv", on="sim", weight=50), SEARCHED[0], hours=0.2, needed=200)
+    assert night.go(most=110)[1] == 10
+    resumed = Night(plan.Test(system="kv", on="sim", weight=50), SEARCHED[0], hours=0.2, needed=200)
+    for number in night.done:
+        resumed.over(number, before=True)
+    resumed.schedule.start_runs()
+    assert resumed.go()[1] == 200
+
+
 def test_a_real_test_that_never_passes_does_not_take_the_night():
     heavy = plan.Test(system="kv", on="sim", weight=50)
     night = Night(heavy, SEARCHED[0], hours=1, needed=10**6, verdict="unknown")

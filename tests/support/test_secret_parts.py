@@ -37,6 +37,7 @@ def test_no_part_outlasts_any_way_of_shortening(length):
 def test_half_of_a_passphrase_is_masked():
     words = "velvet walrus hums nine kumquats daily"
     assert withholding(words, words.split()).mask(f"not {words[:28]}.") == "not [secret value]."
+    assert withholding(words, words.split()).mask("refused velvet walrus") == "refused [secret value]"
 
 
 @pytest.mark.parametrize(
