@@ -169,6 +169,20 @@ def test_one_that_the_user_restricted_may_miss_it():
 
 
 @pytest.mark.costly
+def test_a_subclass_with_fewer_faults_may_miss_an_inherited_one_and_its_pass_says_so():
+    task = Task(f"{DOUBTFUL}:KeepsItsPowerSystem", (), Limits(), Vocabulary(), sample=0)
+    verdict = verdict_of(replace(explore(task, seeds=4), runs=LEAST_RUNS), {})
+    assert (verdict.valid, "No run saw a torn record." in verdict.reason) == (True, True)
+
+
+@pytest.mark.costly
+def test_a_built_in_system_may_not_miss_it():
+    campaign = explore(Task("kv", (), Limits(), Vocabulary(), sample=0), seeds=4)
+    missing = replace(campaign, runs=LEAST_RUNS, milestones={"torn record": 0})
+    assert judge(missing) == ("unknown", "No run saw a torn record.")
+
+
+@pytest.mark.costly
 def test_an_interrupt_ends_it_with_what_there_is(kv):
     def interrupt(tally):
         if tally.runs == 5:

@@ -91,3 +91,10 @@ class CrashingOnce(KvNode):
 class CrashingOnceSystem(KvSystem):
     name = "crashing-once"
     roles: ClassVar = {"server": Role(CrashingOnce, 1)}
+
+
+class KeepsItsPowerSystem(KvSystem):
+    """Only a power cut tears a record, which is a milestone of its base."""
+
+    name = "keeps-its-power"
+    tolerates = ("kill", "pause")
