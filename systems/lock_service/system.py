@@ -45,7 +45,8 @@ class LockService(RaftSystem):
         "new master": NotePattern("elected"),
         "snapshot": NotePattern("snapshot-taken"),
     }
-    recovery = 4.0
+    # A new master begins each lease anew. The longest takes 3.75 s on a slow clock, after an election.
+    recovery = 6.0
     tolerates_outsiders = False
     redirects_clients = False  # any worker serves them
     # Not `slow` or `lossy`: it stays safe under those, but a lease may then run out before it is granted.
