@@ -77,7 +77,7 @@ def wrap(text: str, width: int, first: str = "", rest: str | None = None) -> lis
     text = _UNBREAKABLE.sub(lambda found: found[0].replace(" ", "\N{NO-BREAK SPACE}"), printable(text))
     room = width - max(len(first), len(rest))
     may_break = "https://" not in text  # a link has to stay whole
-    if may_break and len(text) > room >= MIN_MARKED_WIDTH:
+    if may_break and len(first) + len(text) > width and room >= MIN_MARKED_WIDTH:
         text = " ".join(_in_pieces(word, room) for word in text.split(" "))
     lines = _wrapped(
         text, width, first, subsequent_indent=rest, break_on_hyphens=False, break_long_words=may_break
