@@ -36,7 +36,7 @@ PLAIN_CHARACTERS = 20
 MANY_BLOCKS = 200
 """With more, it is quicker to look at each place of a text than to search the text for each block."""
 AT_A_CUT = 32
-"""So many bytes are compared on each side of a cut. A longer part is found by its blocks."""
+"""Up to this length, a part at a cut must be a secret's beginning or end. A longer one may be any part."""
 _ELLIPSES = ("…".encode(), b"...", b"\\u2026")
 _IN_AN_ESCAPE = re.compile(rb"\\(u[0-9a-fA-F]{0,3})?\Z")
 _OUR_ELLIPSIS = re.compile(r"…|\\u2026".encode())
@@ -94,6 +94,7 @@ class Parts:
         after_last_cut = -AT_A_CUT - 1
         for cut in _OUR_ELLIPSIS.finditer(data) if self._all else ():
             left, right = cut.span()
+            yield from self._long_parts_around(data, left, right)
             for start in range(max(left - AT_A_CUT, 0), left):
                 text = _BLANKS.sub(b" ", data[start:left])
                 is_part = text in self._beginnings or (start == after_last_cut and text in self._all)
@@ -106,6 +107,17 @@ class Parts:
                     yield right, end
                     break
             after_last_cut = right
+
+    def _long_parts_around(self, data: bytes | mmap, left: int, right: int) -> Iterator[tuple[int, int]]:
+        start, end = left - AT_A_CUT, right + AT_A_CUT
+        if start >= 0 and data[start:left] in self._all:
+            while start and data[start - 1 : left] in self._all:
+                start -= 1
+            yield start, left
+        if end <= len(data) and data[right:end] in self._all:
+            while end < len(data) and data[right : end + 1] in self._all:
+                end += 1
+            yield right, end
 
     def find(self, data: bytes | mmap) -> Iterator[tuple[int, int, str]]:
         """Yield the start and the end of each part in some data, with the placeholder of its secret."""

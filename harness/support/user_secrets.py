@@ -180,8 +180,7 @@ class Secrets:
                 may_be_chance = (form == value and is_weak(value)) or len(form) < MIN_SECRET_CHARACTERS
                 self._forms[data] = _Form(placeholder, may_be_chance, is_withheld)
                 self._by_beginning[data[:MIN_WITHHELD_CHARACTERS]].append(data)
-                if form in readable:
-                    self._parts.add_ends(data)
+                self._parts.add_ends(data)
                 if form in readable and not may_be_chance:
                     self._parts.add(data, placeholder, map(os.fsencode, words))
         if len(parts := os.fsencode(value).split()) > 1:  # a report may wrap it

@@ -3,6 +3,8 @@
 import ast
 import json
 import re
+from base64 import b64encode
+from binascii import hexlify
 from pathlib import Path
 from random import Random
 from string import ascii_letters, digits
@@ -72,6 +74,16 @@ def test_not_one_character_outlasts_a_cut_of_ours_wherever_it_falls(secret):
             assert not left_of(secret, text), text
     for padding in range(60):
         assert not left_of(secret, show("." * padding + secret + "." * 200).partition(" (")[0])
+
+
+@pytest.mark.parametrize("encode", [b64encode, hexlify])
+def test_nor_does_any_part_of_an_encoded_secret(encode):
+    secrets = Secrets()
+    secrets.add("token", secret := SECRETS[0] + "R")
+    encoded = encode(secret.encode()).decode()
+    for most in range(1, len(encoded)):
+        assert secrets.mask(beginning_of(f"({encoded}", most + 1)) == "(…"
+        assert secrets.mask(end_of(f"{encoded})", most + 1)) == "…)"
 
 
 @pytest.mark.parametrize("secret", SECRETS)
