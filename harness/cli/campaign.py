@@ -24,6 +24,7 @@ from ..plugins.source_files import is_ours
 from ..report.campaign import CampaignLine, render_campaign, render_dry_run
 from ..report.card.of_campaign import card_of_campaign
 from ..runner.deployment import take_turn
+from ..simulation.programs import has_python_programs
 from ..support.hash_seed import pin_any_hash_seed
 from ..support.resources import workers
 from .options import (
@@ -126,10 +127,11 @@ def campaign(
         outline = outline_of(opened)
         emit(as_json(outline) if json_output else render_dry_run(outline))
         return VALID
-    simulated = (
+    simulated = [
         registry.find("systems", test.system).value for test in opened.tests if is_simulated(test.on)
-    )
-    if not all(map(is_ours, simulated)):
+    ]
+    # Programs have their hash seed as a setting, and the command starts anew only once.
+    if not (all(map(is_ours, simulated)) or any(map(has_python_programs, simulated))):
         pin_any_hash_seed()
     for name in opened.record.revisions:
         say_if_no_revision(registry.find("systems", name).value, console())
